@@ -51,6 +51,7 @@ export {
   type ConfigEntry,
   changeConfigs,
   type DescribedResource,
+  describeConfigs,
   fetchConfigs,
   type ResourceKind,
   replaceConfigs,

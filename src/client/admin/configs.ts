@@ -128,10 +128,12 @@ export function fetchConfigs<Resource extends AnyResource, Value>(
   })
 }
 
+/** Without `keys`, it returns the configs that the broker lists by itself. */
 export function describeConfigs(
   cluster: Cluster,
   resources: readonly ConfigResource[],
   options: DescribeConfigsOptions = {},
+  keys: readonly string[] | null = null,
 ): Promise<ResourceConfigs[]> {
   const sourceOf = (code: number): string => sources[code] ?? String(code)
   const detailsOf = (config: DescribedResource['configs'][number]): ResourceConfigs['configs'][string] => ({
@@ -147,7 +149,7 @@ export function describeConfigs(
     const sorted = configs.toSorted((a, b) => (a.name < b.name ? -1 : 1))
     return { type, name, configs: Object.fromEntries(sorted.map((one) => [one.name, detailsOf(one)])) }
   }
-  return fetchConfigs(cluster, resources, () => null, convert, options)
+  return fetchConfigs(cluster, resources, () => keys, convert, options)
 }
 
 /** Every config that a replacement does not name returns to its default, in the same atomic change. */

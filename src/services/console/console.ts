@@ -21,6 +21,7 @@ import { ScanSlots } from './records/scan-slots.ts'
 import { addAdministrationRoutes } from './routes/administration.ts'
 import { addBackupRoutes } from './routes/backups.ts'
 import { addClusterRoutes } from './routes/cluster.ts'
+import { addConfigRoutes } from './routes/configs.ts'
 import { addConnectRoutes } from './routes/connect.ts'
 import { addDeadLetterRoutes } from './routes/dead-letters.ts'
 import { addDenialsRoute } from './routes/denials.ts'
@@ -34,6 +35,7 @@ import { addSchemaRoutes } from './routes/schemas.ts'
 import { addSqlRoutes } from './routes/sql.ts'
 import { addTopicSchemaRoutes } from './routes/topic-schemas.ts'
 import { addTopicRoutes } from './routes/topics.ts'
+import { addTransactionRoutes } from './routes/transactions.ts'
 import { addTroubleRoute } from './routes/trouble.ts'
 import { addUsageRoutes } from './routes/usage.ts'
 import { SessionStore } from './sessions/session-store.ts'
@@ -64,12 +66,14 @@ function addRoutes(
   ])
   addTroubleRoute(router, { registry, connectors, sql: sql?.asConsole ?? null, hint })
   addDenialsRoute(router)
+  addConfigRoutes(asUser)
   addTopicRoutes(asUser, masks)
   addRecordRoutes(asUser, scans, guard)
   addScanRoutes(asUser, scans)
   addDeadLetterRoutes(asUser, scans)
   addGroupRoutes(asUser, scans)
   addAdministrationRoutes(asUser)
+  addTransactionRoutes(asUser)
   addUsageRoutes(asUser, prices)
   addBackupRoutes(asUser)
 

@@ -2,9 +2,13 @@
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { createServer } from 'node:http'
+import { exportJWK, generateKeyPair, SignJWT } from 'jose'
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { Client } from '../../../src/client/index.ts'
 import { startCluster } from '../../../src/embedded/testing.ts'
+import { produce } from '../../../src/protocol/messages/produce.ts'
+import { buildBatch } from '../../../src/protocol/records/builder.ts'
+import { nodeServiceWorld } from '../../../src/services/common/world.ts'
 import { startConnect } from '../../../src/services/connect/connect.ts'
 import { startConsole } from '../../../src/services/console/console.ts'
 import { httpClient, serviceContext } from '../../services/support.ts'
@@ -12,6 +16,7 @@ import { launchBrowser, Visit } from './browser.ts'
 
 const CARD = '4111111111111111'
 const MECHANISMS = ['scram-sha-256', 'scram-sha-512']
+const tokenKeys = await generateKeyPair('ES256')
 const resources = []
 /** What the mock server of the HTTP sink has received. */
 const received = []
@@ -42,6 +47,9 @@ async function expectRefusal(button: string, message: string): Promise<void> {
 
 beforeAll(async () => {
   const launching = launchBrowser()
+  const jwks = JSON.stringify({ keys: [{ ...(await exportJWK(tokenKeys.publicKey)), kid: 'k' }] })
+  const provider = createServer((_request, response) => response.end(jwks)).listen(0, '127.0.0.1')
+  await once(provider, 'listening')
   cluster = await startCluster({
     tls: true,
     users: { operator: 'operator' },
@@ -50,7 +58,13 @@ beforeAll(async () => {
       { user: 'operator', allow: ['ALL'], topic: '*' },
     ],
     topics: ['payments', 'hooks'],
-    configs: { 'sasl.plain.scram.users.enable': true, 'connection.failed.authentication.delay.ms': 0 },
+    configs: {
+      'sasl.plain.scram.users.enable': true,
+      'connection.failed.authentication.delay.ms': 0,
+      'sasl.enabled.mechanisms': 'PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER',
+      'sasl.oauthbearer.jwks.endpoint.url': `http://127.0.0.1:${provider.address().port}`,
+      'transaction.partition.verification.enable': false,
+    },
   })
   const { brokers, ...security } = cluster.clientOptions()
   client = new Client({ bootstrap: brokers, ...security })
@@ -62,7 +76,7 @@ beforeAll(async () => {
   sinkHost = `127.0.0.1:${server.address().port}`
   const worker = await startConnect(serviceContext(cluster, { 'http.sink.allowed.hosts': sinkHost }))
   const service = await startConsole(serviceContext(cluster, { 'connect.url': worker.url }))
-  resources.push(service, worker, server, client, cluster)
+  resources.push(service, worker, server, client, cluster, provider)
   connect = httpClient(worker.url)
   url = service.url
   browser = await launching
@@ -93,10 +107,64 @@ describe('a login', { timeout: 60_000 }, () => {
       await visit.click('Delete leaver')
       await visit.see(/User leaver loses \d+ open connection/)
       await visit.submit('Delete', 'Deleted user leaver')
-      await leaver.heading('Log in').waitFor()
+      await leaver.see('Your session has ended, because the cluster no longer accepts its password')
       expect((await client.admin.describeCredentials()).map(({ user }) => user)).not.toContain('leaver')
     },
   )
+})
+
+it('logs in with an OAuth token, and has the rights of its subject', { timeout: 60_000 }, async () => {
+  const sign = ({ privateKey }) =>
+    new SignJWT({ sub: 'robot' })
+      .setProtectedHeader({ alg: 'ES256', kid: 'k' })
+      .setExpirationTime('1h')
+      .sign(privateKey)
+  await client.admin.createAcls([
+    { principal: 'User:robot', operation: 'READ', resourceType: 'topic', resourceName: 'hooks' },
+  ])
+  await using robot = await Visit.open(browser, url)
+  await robot.fill({ Mechanism: 'oauthbearer', Token: await sign(await generateKeyPair('ES256')) })
+  await robot.click('Log in')
+  await robot.see('refused these credentials')
+
+  await robot.fill({ Token: await sign(tokenKeys) })
+  await robot.click('Log in')
+  await robot.click('Topics')
+  await eventually(async () => (await robot.cells('Topics')).map(([name]) => name)).toEqual(['hooks'])
+  expect(await robot.page.locator('.user').innerText()).toBe('robot')
+})
+
+it('lists a transaction that no coordinator knows, and aborts it', { timeout: 60_000 }, async () => {
+  const { brokers, ...security } = cluster.clientOptions()
+  const connection = nodeServiceWorld.connect({ bootstrap: brokers, ...security, clientId: 'test' })
+  onTestFinished(() => connection.close())
+  await client.admin.createTopics([{ name: 'blocked', partitions: 1 }])
+  const records = buildBatch([{ key: null, value: Buffer.from('hanging'), timestampMs: Date.now() }], {
+    isTransactional: true,
+    producerId: 777n,
+    producerEpoch: 0,
+    baseSequence: 0,
+  })
+  const body = {
+    transactionalId: 'any',
+    acks: -1,
+    timeoutMs: 5_000,
+    topicData: [{ name: 'blocked', partitionData: [{ index: 0, records }] }],
+  }
+  await connection.atLeader('blocked', 0, (leader) =>
+    connection.request(leader, produce, body, { versionMax: 11 }),
+  )
+
+  await visit.goTo('/transactions')
+  await visit.click('Abort at offset 0 of blocked-0')
+  expect(await visit.page.getByText('No open transactions').count()).toBe(0)
+  await visit.see('This discards what producer 777 wrote')
+  expect(await visit.violations()).toEqual([])
+  await visit.submit('Abort', 'Aborted the transaction at offset 0 of blocked-0')
+  await visit.see('No open transactions')
+  expect(await client.admin.describeProducers([{ topic: 'blocked', partition: 0 }])).toMatchObject([
+    { startOffset: null },
+  ])
 })
 
 describe('users', { timeout: 60_000 }, () => {
@@ -124,6 +192,7 @@ describe('users', { timeout: 60_000 }, () => {
     await eventually(use).toEqual(['0', '–', '–'])
     await clientOf('app', 'secret').admin.listTopics()
     await eventually(use).toEqual(['1', '127.0.0.1', expect.stringMatching(/^20\d\d-/)])
+    expect((await visit.clipped('Users')).filter((text) => /^20\d\d-/.test(text))).toEqual([])
     await visit.checkAccessibility()
   })
 })
@@ -153,6 +222,22 @@ describe('ACLs and quotas', { timeout: 60_000 }, () => {
       'User:ann',
     ])
     expect(await visit.violations()).toEqual([])
+  })
+
+  it.each([380, 1280])('shows all of an ACL at %i pixels', async (width) => {
+    const resourceName = 'eu-west.payments.settlements.reconciled.v2'
+    await client.admin.createAcls([
+      {
+        principal: 'User:settlement-reconciler',
+        operation: 'DESCRIBE_CONFIGS',
+        resourceType: 'topic',
+        resourceName,
+      },
+    ])
+    await visit.page.setViewportSize({ width, height: 800 })
+    await visit.goTo('/acls?search=settlement')
+    await visit.see(resourceName)
+    expect(await visit.clipped('ACLs')).toEqual([])
   })
 
   it('takes a quota with a unit, and overwrites none that it has not seen', async () => {

@@ -43,10 +43,10 @@ export class Visit {
     )
   }
 
-  static async open(browser: Browser, url: string, user?: string): Promise<Visit> {
+  static async open(browser: Browser, url: string, user?: string, timezoneId = 'UTC'): Promise<Visit> {
     const context = await browser.newContext({
       viewport: { width: 1440, height: 900 },
-      timezoneId: 'UTC',
+      timezoneId,
       reducedMotion: 'reduce',
     })
     const visit = new Visit(await context.newPage(), url)
@@ -122,8 +122,23 @@ export class Visit {
   /** Submits the open dialog, and waits for the message of its success. */
   async submit(button: string, success: string | RegExp): Promise<void> {
     await this.dialog.getByRole('button', { name: button, exact: true }).click()
-    await this.page.locator('.toasts').getByText(success).waitFor()
+    await this.page
+      .locator('.toasts')
+      .getByText(success)
+      .waitFor()
+      .catch(async (cause) => {
+        throw new Error(`The page says: ${await this.page.locator('.notice').allInnerTexts()}`, { cause })
+      })
     await this.page.getByRole('dialog').waitFor({ state: 'detached' })
+  }
+
+  /** The text of each cell of the table that does not show all of it. */
+  clipped(table: string): Promise<string[]> {
+    return this.rows(table)
+      .locator('td')
+      .evaluateAll((cells) =>
+        cells.filter((cell) => cell.scrollWidth > cell.clientWidth).map((cell) => cell.textContent),
+      )
   }
 
   /** Checks the page on a dark, narrow screen and on a light, wide one. */

@@ -3,7 +3,8 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Route } from 'playwright-core'
-import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
+import { Client } from '../../../src/client/index.ts'
 import { startCluster } from '../../../src/embedded/testing.ts'
 import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
 import { startWorker } from '../../services/connect/support.ts'
@@ -19,7 +20,7 @@ const CONFIG = {
   file,
   '_api.token': 'top-secret',
 }
-let [browser, cluster, worker, service] = [null, null, null, null]
+let [browser, cluster, client, worker, service] = [null, null, null, null, null]
 let visit: Visit = null
 
 const eventually = (read) => expect.poll(read, { timeout: 20_000, interval: 50 })
@@ -37,7 +38,11 @@ async function whenWorkerSays(state: string, taskCount: number): Promise<void> {
 
 beforeAll(async () => {
   const launching = launchBrowser()
-  cluster = await startCluster({ records: { lines: ['not JSON'] } })
+  cluster = await startCluster({
+    records: { lines: ['not JSON'] },
+    topics: ['numbers', 'a.kept', 'a.old', 'b.kept', 'b.old'],
+  })
+  client = new Client({ bootstrap: cluster.bootstrap })
   worker = await startWorker(cluster, { 'allowed.directories': directory.path })
   service = await spawnService('console', cluster.bootstrap, '--connect', worker.url)
   browser = await launching
@@ -47,7 +52,7 @@ beforeAll(async () => {
 afterEach(() => expect(visit.takeProblems()).toEqual([]))
 
 afterAll(async () => {
-  await Promise.all([browser?.close(), service?.[Symbol.asyncDispose](), worker?.close()])
+  await Promise.all([browser?.close(), service?.[Symbol.asyncDispose](), worker?.close(), client?.close()])
   await cluster?.close()
   directory.remove()
 })
@@ -153,4 +158,83 @@ it('lists connectors and plugins, and deletes after asking', async () => {
   })
   await visit.submit('Delete', 'Deleted connector')
   await visit.see('No connectors')
+})
+
+describe('a sink', () => {
+  const FILE_SINK = { 'connector.class': 'FileStreamSink', 'key.converter': 'StringConverter' }
+  const send = (topic: string, ...values: string[]) =>
+    client.producer().send(
+      topic,
+      values.map((value) => ({ value, partition: 0 })),
+    )
+  const figure = (name: string) => () =>
+    visit.page.locator('.figures > div', { hasText: name }).locator('dd').first().innerText()
+  const topics = async () => (await visit.cells('Topics')).map(([, name]) => name).sort()
+
+  it('that has halted says how to go on, and skips only that record', async () => {
+    const path = join(directory.path, 'halting')
+    await send('numbers', '1', 'one {', '2', 'two {', '3')
+    await worker.create('halting', {
+      ...FILE_SINK,
+      topics: 'numbers',
+      file: path,
+      'value.converter.schemas.enable': false,
+      'errors.deadletterqueue.topic.name': 'numbers.dead',
+      'errors.deadletterqueue.topic.replication.factor': 1,
+    })
+    await visit.goTo('/connectors/halting')
+    await visit.see('To go on, edit the config')
+    await visit.checkAccessibility()
+    for (const offset of [1, 3]) {
+      await visit.click(`Skip offset ${offset} of numbers-0`)
+      await visit.see('A copy goes to topic numbers.dead')
+      await visit.submit('Skip', `Skipping offset ${offset}`)
+    }
+    await eventually(() => readFileSync(path, 'utf8')).toBe('1\n2\n3\n')
+    await visit.goTo('/topics/numbers.dead')
+    await eventually(() => visit.rows('Records').count()).toBe(2)
+  })
+
+  it.each([
+    ['topics', 'a.kept,a.old', 'a.kept'],
+    ['topics.regex', 'b\\..*', 'b\\.kept'],
+  ])('has the topics and the lag of its present %s', async (key, before, after) => {
+    const name = before.charAt(0)
+    const config = { ...FILE_SINK, file: join(directory.path, name), 'value.converter': 'StringConverter' }
+    for (const topic of ['kept', 'old']) await send(`${name}.${topic}`, topic)
+    await worker.create(name, { ...config, [key]: before })
+    await eventually(async () =>
+      (await client.admin.listGroupOffsets(`connect-${name}`)).map(({ offset }) => offset),
+    ).toEqual([1, 1])
+
+    await worker.create(name, { ...config, [key]: after, file: `${config.file}.new` })
+    await send(`${name}.kept`, 'later')
+    await eventually(() => readFileSync(`${config.file}.new`, 'utf8')).toBe('later\n')
+    await send(`${name}.old`, 'unread', 'unread')
+    await visit.goTo('/groups')
+    await eventually(async () =>
+      (await visit.cells('Groups')).find(([id]) => id === `connect-${name}`),
+    ).toContain('2')
+    await visit.goTo(`/connectors/${name}`)
+    await eventually(topics).toEqual([`${name}.kept`])
+    expect(await figure('Lag')()).toBe('0')
+  })
+})
+
+it('asks before Escape discards the form, and drops an error once the config is valid', async () => {
+  await visit.goTo('/connectors')
+  await visit.click('Create connector')
+  await visit.fill({ Name: 'draft', Plugin: 'FileStreamSinkConnector' })
+  await visit.click('Create')
+  await visit.see('Nothing was stored.')
+  for (let count = 0; count < 3; count++) await visit.page.keyboard.press('Escape')
+  await visit.click('Keep editing')
+
+  await visit.fill({ topics: 'lines', file, 'value.converter': 'StringConverter' })
+  await visit.click('Validate')
+  await visit.see('The config is valid')
+  expect(await visit.dialog.getByRole('alert').count()).toBe(0)
+  await visit.page.keyboard.press('Escape')
+  await visit.click('Discard')
+  await visit.page.getByRole('dialog').waitFor({ state: 'detached' })
 })

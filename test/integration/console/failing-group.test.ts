@@ -54,6 +54,12 @@ it('skips 150 records of a running group, and sends each again once', async () =
   expect(await visit.page.locator('.notice').innerText()).toMatch(/^2 problems/)
   await visit.goTo('/groups/billing')
   await visit.page.getByText('Failing', { exact: true }).waitFor()
+  await using inTokyo = await Visit.open(browser, service.url, undefined, 'Asia/Tokyo')
+  await inTokyo.goTo('/groups/billing')
+  const [, since] = /advanced since (\S+ [\d:]+)/.exec(
+    await inTokyo.page.getByText('has not advanced since').first().innerText(),
+  )
+  expect(Math.round((Date.now() - Date.parse(`${since}+09:00`)) / 3_600_000)).toBeCloseTo(0)
   await visit.click('Find the record')
   await visit.dialog.getByRole('button', { name: 'Find it' }).click()
   await visit.page.getByText('The record has the key "131337"').waitFor({ timeout: 90_000 })

@@ -358,3 +358,84 @@ describe('a page reports what happened', { timeout: 60_000 }, () => {
     await visit.page.unrouteAll()
   })
 })
+
+describe('what a form says', { timeout: 60_000 }, () => {
+  const refusal = async (submit: string) => {
+    await visit.dialog.getByRole('button', { name: submit, exact: true }).click()
+    return await visit.dialog.getByRole('alert').innerText()
+  }
+
+  it.each([
+    ['topics/edited/configs', { type: 'topic', name: 'edited' }, 'delivery.delay.ms', '600000'],
+    ['topics/edited/configs', { type: 'topic', name: 'edited' }, 'retention.basis', 'timestamp'],
+    ['groups/readers/configs', { type: 'group', name: 'readers' }, 'offsets.commit.delay.ms', '100'],
+    ['brokers/1', { type: 'broker', name: '1' }, 'errors.deadletterqueue.topic.name.prefix', 'dead.'],
+  ])('%s has a config that is hidden until it is set: %j %s', async (path, owner, name, value) => {
+    await otherTab.post('group/reset', {
+      group: 'readers',
+      offsets: [{ topic: 'edited', partition: 0, offset: 0 }],
+    })
+    await visit.goTo(`/${path}?search=${name}`)
+    await visit.click(`Change ${name}`)
+    await visit.fill({ Value: value })
+    // This one could delete records, so it has a preview.
+    if (name === 'retention.basis') await visit.click('Save')
+    await visit.submit(name === 'retention.basis' ? 'Save anyway' : 'Save', `Changed ${name}`)
+    await using client = new Client({ bootstrap: services.cluster.bootstrap })
+    expect((await client.admin.describeConfigs([owner]))[0].configs[name].value).toBe(value)
+  })
+
+  it('names the field of an empty number, and of a time before 1970', async () => {
+    await visit.goTo('/topics/lines/configs?search=retention.ms')
+    await visit.click('Change retention.ms')
+    await visit.fill({ Value: '' })
+    expect(await refusal('Save')).toBe('retention.ms needs a number. To return to the default, reset it.')
+
+    await visit.goTo('/groups/readers')
+    await visit.click('Reset offsets')
+    await visit.fill({ 'Move to': 'time', Time: '1969-01-01T00:00' })
+    await visit.see('The time must not be before 1970.')
+  })
+
+  it("names a quota's field, and sets one for a user who has another", async () => {
+    await otherTab.post('quota/alter', { entity: { user: 'ann' }, values: { producer_byte_rate: 1_000 } })
+    await visit.goTo('/quotas')
+    await visit.click('Set a quota')
+    await visit.fill({ User: 'ann', Fetch: 'fast' })
+    expect(await refusal('Save')).toMatch(/^Fetch: expected bytes/)
+    await visit.fill({ Fetch: '0' })
+    await visit.click('Save')
+    await visit.dialog
+      .getByRole('alert')
+      .getByText(/Fetch(?!: expected)/)
+      .waitFor()
+
+    await visit.fill({ Fetch: '2kB' })
+    await visit.submit('Save', 'Set the quotas of user ann')
+    expect((await otherTab.get('quotas')).body).toContainEqual({
+      entity: { user: 'ann' },
+      values: { producer_byte_rate: 1_000, consumer_byte_rate: 2_000 },
+    })
+  })
+
+  it("drops a schema's error once its check succeeds", async () => {
+    await visit.goTo('/schemas')
+    await visit.click('Register a schema')
+    await visit.fill({ Subject: 'checked-value', Schema: '{' })
+    await refusal('Register')
+    await visit.fill({ Schema: record('a') })
+    await visit.click('Check compatibility')
+    await visit.dialog.getByText('Compatible', { exact: true }).waitFor()
+    expect(await visit.dialog.getByRole('alert').count()).toBe(0)
+  })
+
+  it('has the days of the usage that it shows', async () => {
+    const firstDay = () => visit.page.getByLabel('First day (UTC)').inputValue()
+    await visit.goTo('/usage')
+    const thisMonth = await firstDay()
+    await visit.fill({ 'First day (UTC)': '2020-02-01', 'Last day': '2020-02-29' })
+    await visit.see('No usage in this period')
+    await visit.click('Usage')
+    await expect.poll(firstDay).toBe(thisMonth)
+  })
+})

@@ -37,7 +37,12 @@ it.skipIf(!hasMaven)(
     await visit.click('Reset offsets')
     await visit.see('Repeats 1')
     await visit.submit('Reset offsets', 'Reset 1 offset')
-    expect(await texts('.tabs a')).toEqual(['Lag', 'Members'])
+    expect(await texts('.tabs a')).toEqual(['Lag', 'Members', 'Configs'])
+    await visit.click('Configs')
+    await visit.see('consumer.session.timeout.ms')
+    await visit.goTo('/topics/orders/configs')
+    await visit.see('retention.ms')
+    expect(await visit.page.getByText('delivery.delay.ms').count()).toBe(0)
     for (const [path, text] of [
       ['/brokers/1', 'static broker'],
       ['/users', 'No SCRAM users'],

@@ -1,6 +1,6 @@
 /** What users with few rights see in Chromium, on a secured cluster with every service. */
 import { readFileSync } from 'node:fs'
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { usePlatform } from '../../services/security/platform.ts'
 import { launchBrowser, Visit } from './browser.ts'
 
@@ -74,4 +74,56 @@ it("fills in a sink's converters, and keeps those that the user chose", async ()
   await visit.submit('Create', 'Created connector first')
   await eventually(() => readFileSync(file, 'utf8')).toContain('teapot')
   expect(visit.takeProblems()).toEqual([])
+})
+
+it('shows a user with one topic every page, with no error but a refusal', async () => {
+  await using visit = await visitWith('READ topic orders')
+  for (const [path, text] of [
+    ['/', 'This covers only the topics that you may describe'],
+    ['/brokers', 'Broker 1'],
+    ['/brokers/1', 'You are not authorized to see this'],
+    ['/replicas', 'orders'],
+    ['/topics', 'orders'],
+    ['/topics/orders/configs', 'You are not authorized to see this'],
+    ['/groups', 'No groups'],
+    ['/sql/sources', 'ORDERS'],
+    ['/pipelines', 'Connectors are missing'],
+    ['/connectors', 'You are not authorized to see this'],
+    ['/acls', 'You are not authorized to see this'],
+    ['/quotas', 'You are not authorized to see this'],
+    ['/transactions', 'No open transactions'],
+    ['/usage', 'You are not authorized to see this'],
+  ]) {
+    await visit.goTo(path)
+    await visit.page.getByRole('main').getByText(text).first().waitFor()
+    expect(await visit.page.getByRole('link', { name: 'lines', exact: true }).count()).toBe(0)
+  }
+  expect(visit.takeProblems().filter((problem) => !problem.includes('status of 403'))).toEqual([])
+})
+
+it('disables Delete and Abort for a user who may only describe', async () => {
+  const producer = platform.client.producer({ transactionalId: 'billing' })
+  onTestFinished(() => producer.close())
+  const transaction = await producer.beginTransaction()
+  await transaction.send('lines', { value: 'open' })
+  const describing = ['DESCRIBE cluster', 'DESCRIBE topic lines', 'DESCRIBE transactionalId billing']
+  for (const [more, disabled] of [
+    [[], true],
+    [['DELETE cluster', 'WRITE transactionalId billing'], false],
+  ]) {
+    await using visit = await visitWith(...describing, ...more)
+    for (const [path, name] of [
+      ['/topics/lines', 'Delete topic'],
+      ['/transactions', 'Abort billing'],
+    ]) {
+      const checked = visit.page.waitForResponse(/denials\?scope=t/)
+      await visit.goTo(path)
+      expect(
+        Object.keys(await (await checked).json()).some((ability) => /:(delete|abort)$/.test(ability)),
+      ).toBe(disabled)
+      await visit.page.getByRole('button', { name, exact: true, disabled }).waitFor()
+    }
+  }
+  // Checking the right has not ended it.
+  await transaction.commit()
 })

@@ -1,5 +1,6 @@
 /** The SQL page in Chromium. The tests share a stream and a table, and run in order. */
-import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
+import type { Route } from 'playwright-core'
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import { startCluster } from '../../../src/embedded/testing.ts'
 import { sluiceSql, startSqlServer } from '../../services/sql/shell-support.ts'
 import { spawnService } from '../../services/support.ts'
@@ -100,4 +101,78 @@ it('completes names, stops a query, shows errors and asks before a DROP', async 
   await eventually(async () => (await visit.cells('Streams and tables')).map(([name]) => name)).toEqual([
     'CLICKS',
   ])
+})
+
+describe('a change', () => {
+  const insert = (key: string) => `INSERT INTO clicks VALUES ('${key}', 1);`
+  const countOf = async (key: string) =>
+    (await sql(`SELECT k FROM clicks WHERE k = '${key}'`)).split(key).length - 1
+  const outcome = () => visit.page.locator('.sql-controls [role=status]').innerText()
+
+  it('runs to the end of its script while other pages are shown, and is not replaced meanwhile', async () => {
+    await visit.click('Editor')
+    await run(`SELECT * FROM clicks WHERE k = 'gate' EMIT CHANGES LIMIT 1;\n${insert('late')}`)
+    await visit.heading('Rows').waitFor()
+    await run('SHOW STREAMS;')
+    await visit.see('A script is still running')
+    await visit.click('Queries')
+    await visit.click('Topics')
+    await sql(insert('gate'))
+    await visit.see('SQL: Executed 2 statements')
+    expect(await countOf('late')).toBe(1)
+    await visit.click('SQL')
+    await eventually(() => visit.cells('Rows')).toEqual([['gate', '1']])
+  })
+
+  it('runs once while Ctrl-Enter is held', async () => {
+    const { keyboard } = visit.page
+    await enter(insert('held'))
+    await keyboard.down('Control')
+    for (let count = 0; count < 3; count++) {
+      await keyboard.down('Enter')
+      await eventually(outcome).toBe('Executed 1 statement')
+    }
+    await keyboard.up('Enter')
+    await keyboard.up('Control')
+    expect(await countOf('held')).toBe(1)
+  })
+
+  it.each([
+    ['reset', (route: Route) => route.abort()],
+    ['proxy', (route: Route) => route.fulfill({ status: 504, body: 'Gateway Timeout' })],
+    ['truncated', (route: Route) => route.fulfill({ body: '' })],
+  ])('is unknown if its response is lost (%s), and runs again only after a question', async (key, lose) => {
+    await visit.page.route('**/sql/run', (route) => route.fetch().then(() => lose(route)), { times: 1 })
+    await run(insert(key))
+    await visit.see('It is not known whether the statement in line 1 was executed')
+    expect(await outcome()).toBe('Unknown')
+
+    await visit.click('Run')
+    await visit.heading('Run it again?').waitFor()
+    expect(await countOf(key)).toBe(1)
+    await visit.submit('Run anyway', 'Sent the statements')
+    await eventually(() => countOf(key)).toBe(2)
+    for (const problem of visit.takeProblems()) expect(problem).toContain('/sql/run')
+  })
+
+  it('has failed if the server refuses it, and says how far its script came', async () => {
+    await run(`${insert('first')}\nINSERT INTO missing VALUES (1);`)
+    await eventually(outcome).toBe('Failed after 1 statement')
+  })
+})
+
+it('keeps the choice of where queries start', async () => {
+  const choice = visit.page.getByLabel('Start queries at the oldest record')
+  await choice.uncheck()
+  await visit.click('Queries')
+  await visit.click('Editor')
+  expect(await choice.isChecked()).toBe(false)
+})
+
+it("shows a query's whole id at 1,280 pixels", async () => {
+  await sql('CREATE TABLE clicks_per_customer_and_hour AS SELECT k, COUNT(*) AS n FROM clicks GROUP BY k')
+  await visit.page.setViewportSize({ width: 1280, height: 800 })
+  await visit.click('Queries')
+  await visit.see('CTAS_CLICKS_PER_CUSTOMER_AND_HOUR')
+  expect((await visit.clipped('Queries')).filter((text) => text.startsWith('CTAS'))).toEqual([])
 })

@@ -121,8 +121,8 @@ describe('denials', () => {
     ['cluster', ['DESCRIBE cluster'], 'alter configure edit-connectors'],
     ['cluster', ['ALTER_CONFIGS cluster'], 'alter edit-connectors'],
     ['cluster', ['ALTER cluster'], 'configure'],
-    ['group', ['READ group orders'], 'delete'],
-    ['group', ['DELETE group orders'], 'reset'],
+    ['group', ['READ group orders'], 'configure delete'],
+    ['group', ['DELETE group orders', 'ALTER_CONFIGS group orders'], 'reset'],
   ])('on a %s, with %j: %s', async (scope, acls, denied) => {
     const api = await logIn(acls)
     expect(Object.keys(await api.denials(scope))).toEqual(denied.split(' ').map((name) => `${scope}:${name}`))

@@ -65,9 +65,8 @@ it('warns before a restart, and shows what is not writable during it', { timeout
     )
   }
 
-  // Without the right to the report, a lost quorum shows as leaders that do not respond.
   await cluster.kill(2)
   await expect
     .poll(async () => (await bob.get('cluster/health')).body.value?.problems, { timeout: 30_000 })
-    .toContainEqual(expect.stringMatching(/^The leaders of \d+ partitions do not respond/))
+    .toContainEqual(expect.stringMatching(/has no working controller quorum/))
 })

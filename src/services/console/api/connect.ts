@@ -1,14 +1,21 @@
 /** What the console shows of Connect. */
 import * as s from '../../common/http/api/schema.ts'
-import { stringOrNull, strings, text } from './fields.ts'
+import { name, partition, stringOrNull, strings, text } from './fields.ts'
 
 export const connectorConfig = s.record(text)
 export type ConnectorConfig = s.Infer<typeof connectorConfig>
+
+export const haltedRecord = s.object({ topic: name, partition, offset: s.natural })
+export type HaltedRecord = s.Infer<typeof haltedRecord>
 
 const unitState = {
   state: s.string,
   worker: s.string,
   trace: stringOrNull,
+  skippable: s.described(
+    'The records that have halted a sink by their own fault.',
+    s.optional(s.array(haltedRecord)),
+  ),
   lastCommitAgeMs: s.optional(s.natural),
 }
 export type UnitState = s.InferFields<typeof unitState>

@@ -28,14 +28,15 @@ export const COMPATIBILITY_LEVELS = [
   'NONE',
 ] as const
 
-export const ABILITY_SCOPES = ['cluster', 'topic', 'group', 'subject', 'sql'] as const
+export const ABILITY_SCOPES = ['cluster', 'topic', 'group', 'transaction', 'subject', 'sql'] as const
 export type AbilityScope = (typeof ABILITY_SCOPES)[number]
 
 /** What a button needs. It starts with its scope. */
 export type Ability =
   | `cluster:${'alter' | 'configure' | 'edit-connectors'}`
   | `topic:${'read' | 'write' | 'alter' | 'configure' | 'empty' | 'delete'}`
-  | `group:${'reset' | 'delete'}`
+  | `group:${'reset' | 'configure' | 'delete'}`
+  | 'transaction:abort'
   | 'subject:change'
   | 'sql:run'
 

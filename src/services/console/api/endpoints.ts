@@ -48,7 +48,8 @@ const topic = { topic: name }
 const group = { group: name }
 const named = { name: connectorName }
 const connectorInput = { ...named, config: connect.connectorConfig }
-const configOwner = { type: s.choice(['topic', 'broker']), name }
+const haltedRecord = { ...named, ...connect.haltedRecord.fields }
+const configOwner = { type: s.choice(['topic', 'broker', 'group']), name }
 const login = { user: name, password: name }
 /** For `editIfUnchanged`. A page must pass it, and another caller may omit it. */
 const edit = {
@@ -58,6 +59,7 @@ const edit = {
   ),
 }
 const count = s.object({ count: s.integer })
+const transactionStart = { ...topic, partition, startOffset: s.natural }
 const topicEnds = s.array(views.partitionOffset)
 
 const resetInput = {
@@ -96,6 +98,11 @@ export const ENDPOINTS = {
   ),
   cluster: query('Describe the brokers', {}, views.clusterView),
   'cluster/health': query('Get the verdict of `sluice status`', {}, reading(views.healthView)),
+  'cluster/outage': query(
+    'Say why the cluster as a whole does not work',
+    {},
+    s.object({ problem: s.nullable(s.string) }),
+  ),
   'cluster/trouble': query(
     'List the disks, connectors, queries and services that need attention',
     {},
@@ -123,7 +130,7 @@ export const ENDPOINTS = {
   balancer: query("Describe the balancer's plan", {}, views.balancerView),
   'balancer/run': command('Make the balancer run', {}),
   'balancer/stop': command('Make the balancer stop', {}),
-  configs: query('List the configs of a topic or broker', configOwner, s.array(views.configView)),
+  configs: query('List the configs of a topic, broker or group', configOwner, s.array(views.configView)),
   'configs/losses': query(
     'Say what setting a config destroys, or resetting it without a value',
     {
@@ -312,6 +319,8 @@ export const ENDPOINTS = {
   'connector/stop': command('Stop a connector', named),
   'connector/restart': command('Restart a connector and its tasks', { ...named, onlyFailed: s.flag }),
   'connector/restart-task': command('Restart a task', { ...named, task: s.natural }),
+  'connector/skip-losses': query('Say what skipping a record leaves out', haltedRecord, strings),
+  'connector/skip': command('Skip the record at which a sink has halted', haltedRecord),
   'connector/reset-offsets': command("Reset a stopped connector's offsets", named),
   'connector/verification': query(
     "Get the progress or the result of a connector's last verification",
@@ -356,6 +365,23 @@ export const ENDPOINTS = {
     transactionalId: name,
     startTimeMs: s.nullable(s.integer),
   }),
+  'transactions/hanging': query(
+    'List the open transactions that no coordinator lists',
+    {},
+    s.object({
+      transactions: s.array(views.hangingTransaction),
+      uncheckedCount: s.described(
+        'The partitions that the user may not read, or that are unavailable.',
+        s.natural,
+      ),
+    }),
+  ),
+  'transaction/hanging-losses': query(
+    'Say what aborting such a transaction destroys',
+    transactionStart,
+    strings,
+  ),
+  'transaction/abort-hanging': command('Abort a transaction in one partition', transactionStart),
   backup: query('Show whether backups keep up', {}, views.backupView),
   'backup/points': query('List the restore points, newest first', {}, views.restorePointsView),
   'backup/create': command('Create a restore point', {}, s.object({ id: s.string })),
@@ -382,6 +408,7 @@ export const ENDPOINTS = {
     id: name,
     failure: text,
   }),
+  'sql/plan': post('Split SQL into its statements, and run none', { sql: text }, s.array(sql.sqlStatement)),
   // Whether read-only mode refuses it depends on the statements.
   'sql/run': {
     ...post('Run SQL, and stream its results', sql.sqlRunInput, sql.sqlRunEvent),

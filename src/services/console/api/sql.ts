@@ -58,6 +58,9 @@ export const sqlOverview = s.object({
 })
 export type SqlOverview = s.Infer<typeof sqlOverview>
 
+export const sqlStatement = s.object({ text: s.string, line: s.natural, isChange: s.boolean })
+export type SqlStatement = s.Infer<typeof sqlStatement>
+
 export const sqlRunInput = { sql: text, from: s.choice(['earliest', 'latest']), isConfirmed: s.flag }
 export type SqlRunInput = s.InferFields<typeof sqlRunInput>
 
@@ -74,7 +77,12 @@ export const sqlRunEvent = s.union(
   }),
   s.object({ rows: s.array(s.object({ cells: s.array(stringOrNull), isTombstone: s.boolean })) }),
   s.object({ warning: s.object({ kind: s.string, message: s.string }) }),
-  s.object({ error: s.string }),
+  /** Follows each statement of a script but the last. */
+  s.object({ completed: s.natural }),
+  s.object({
+    error: s.string,
+    isUnknown: s.described('The statement may have been executed.', s.optional(s.boolean)),
+  }),
   s.object({ executed: s.integer }),
 )
 export type SqlRunEvent = s.Infer<typeof sqlRunEvent>

@@ -11,6 +11,8 @@ export const sessionView = s.named(
     /** `open` if the cluster needs no login. */
     state: s.choice(['open', 'logged-in', 'logged-out']),
     user: stringOrNull,
+    /** Why the visitor's last session has ended, unless they logged out. */
+    endReason: s.optional(s.string),
     csrfToken: s.string,
     isReadOnly: s.boolean,
     defaultMechanism: s.choice(MECHANISMS),
@@ -87,8 +89,6 @@ export type ClusterView = s.Infer<typeof clusterView>
 export const healthView = s.object({
   /** Empty if the cluster is healthy. */
   problems: strings,
-  /** It is among the problems. */
-  quorumProblem: stringOrNull,
   /** `metadata` on Apache Kafka, and `visible topics` for a user who may not describe the cluster. */
   basis: s.choice(['report', 'metadata', 'visible topics']),
   brokers: s.array(
@@ -419,6 +419,14 @@ export const transactionView = s.object({
   partitions: s.array(topicPartition),
 })
 export type TransactionView = s.Infer<typeof transactionView>
+
+export const hangingTransaction = s.object({
+  ...topicPartition.fields,
+  startOffset: s.natural,
+  producerId: s.string,
+  lastTimestampMs: s.integer,
+})
+export type HangingTransaction = s.Infer<typeof hangingTransaction>
 
 export const backupView = s.object({
   isEnabled: s.boolean,

@@ -1,6 +1,7 @@
 /** Reads and writes connectors. Kafka's worker returns passwords, so they are hidden here, and put back when a config returns. */
 
 import { connectorPath } from '../../../admin-tools/connect-client.ts'
+import { type SinkRecordPosition, skippableRecords } from '../../../admin-tools/connector-skip.ts'
 import { overallState, type UnitStatus } from '../../../admin-tools/connector-state.ts'
 import { sum } from '../../../admin-tools/partial-results.ts'
 import type { ConsumerRecord } from '../../../client/index.ts'
@@ -9,10 +10,13 @@ import {
   defineConfig,
   HIDDEN,
   key,
+  listedTopics,
   type ReportedFigures,
   Secrets,
   STILL_HIDDEN,
   scrub,
+  type TopicFilter,
+  topicFilterOf,
 } from '../../connect/console-entry.ts'
 import type {
   ConfigProblem,
@@ -32,7 +36,11 @@ interface WireState extends UnitStatus {
   readonly trace?: string
   readonly last_commit_age_ms?: number
   readonly figures?: ReportedFigures
-  readonly problems?: readonly { readonly kind: string; readonly message: string }[]
+  readonly problems?: readonly {
+    readonly kind: string
+    readonly message: string
+    readonly record?: SinkRecordPosition
+  }[]
 }
 
 interface WireStatus {
@@ -63,7 +71,9 @@ interface WireValidation {
 }
 
 export interface LinkedConnector extends ConnectorSummary {
+  /** Those of its present config. */
   readonly topics: readonly string[]
+  readonly usesTopic: TopicFilter
   /** It exists only for a sink. */
   readonly groupId: string
 }
@@ -136,11 +146,13 @@ function summaryOf(
     state,
     worker_id: worker,
     trace,
+    problems,
     last_commit_age_ms: lastCommitAgeMs,
   }: WireState): UnitState => ({
     state,
     worker,
     trace: trace ? traceOf(trace) : null,
+    ...(showsRecords && problems && { skippable: skippableRecords({ problems }) }),
     ...(lastCommitAgeMs !== undefined && { lastCommitAgeMs }),
   })
   return {
@@ -298,17 +310,17 @@ export class Connectors {
     return scrub(trace, (await this.#secretsOf(config)).valuesIn(config)).split(/\r?\n/, 1)[0]
   }
 
-  /** The worker lists each topic that a connector has ever used, so a sink's own list takes precedence. */
   async #link(summary: ConnectorSummary, config: ConnectorConfig): Promise<LinkedConnector> {
     const { name, type } = summary
     const groupId = config['consumer.override.group.id']?.trim() || `connect-${name}`
-    const listed = type === 'sink' ? (config.topics?.match(/[^,\s]+/g) ?? []) : []
-    if (listed.length > 0) return { ...summary, groupId, topics: [...new Set(listed)] }
+    const linked = { ...summary, groupId, usesTopic: topicFilterOf(type, config) }
+    const listed = type === 'sink' ? listedTopics(config) : []
+    if (listed.length > 0) return { ...linked, topics: listed }
 
     // A connector may just have been deleted, and Kafka's worker can have the tracking of topics switched off.
-    type Topics = Record<string, { topics: string[] }>
+    type Topics = Record<string, { topics?: string[] }>
     const used = await this.#call<Topics>('GET', connectorPath(name, '/topics')).catch(() => null)
-    return { ...summary, groupId, topics: used?.[name]?.topics ?? [] }
+    return { ...linked, topics: used?.[name]?.topics?.filter(linked.usesTopic) ?? [] }
   }
 
   async #keysOf(plugin: string): Promise<PluginKey[]> {

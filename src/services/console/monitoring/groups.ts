@@ -8,6 +8,8 @@ import type { GroupSummary } from '../api/views.ts'
 export interface GroupSnapshot extends GroupSummary {
   /** The sum of the committed offsets, and how many there are, without a query's repartition topics. Null if they were not read. */
   readonly committed: { readonly total: number; readonly count: number } | null
+  /** Empty if the offsets were not read. */
+  readonly lagByTopic: ReadonlyMap<string, number | null>
 }
 
 function snapshotOf(group: GroupLag): GroupSnapshot {
@@ -30,6 +32,9 @@ function snapshotOf(group: GroupLag): GroupSnapshot {
     unknownBecause: totals.lag === null ? unknownBecause : null,
     stuck: stuckGroupOf(group),
     pauses: group.pauses,
+    lagByTopic: new Map(
+      [...Map.groupBy(known ?? [], ({ topic }) => topic)].map(([topic, own]) => [topic, lagTotals(own).lag]),
+    ),
     committed: offsets ? { total: sum(offsets), count: offsets.length } : null,
   }
 }

@@ -1,6 +1,7 @@
 /** Samples the cluster through one session's connection, so that the charts show only what that user's ACLs allow. */
 
 import { fetchHealthVerdict, type HealthVerdict } from '../../../admin-tools/health.ts'
+import { type BrokerProbe, probeBrokers } from '../../../admin-tools/stale-metadata.ts'
 import { ClientError } from '../../../client/index.ts'
 import type { Cluster } from '../../../client/internal.ts'
 import { toError } from '../../../common/errors.ts'
@@ -29,6 +30,7 @@ function nullIfUnsupported(error: unknown): null {
 export class Monitor {
   /** Null on Apache Kafka. */
   readonly health: Cached<Reading<HealthVerdict | null>>
+  readonly probe: Cached<Reading<BrokerProbe>>
   readonly topics: Cached<TopicsSnapshot>
   readonly groups: Cached<GroupSnapshot[]>
   readonly history = new History()
@@ -38,6 +40,7 @@ export class Monitor {
 
   constructor(cluster: Cluster, clock: Clock, log: Log) {
     this.health = new Cached(clock, () => attempt(fetchHealthVerdict(cluster).catch(nullIfUnsupported)), 0)
+    this.probe = new Cached(clock, () => attempt(probeBrokers(cluster)), 0)
     this.topics = new Cached(clock, () => loadTopics(cluster, null))
     this.groups = new Cached(clock, () => loadGroups(cluster))
     this.#clock = clock

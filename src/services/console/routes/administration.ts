@@ -1,4 +1,4 @@
-/** Users, ACLs, quotas and transactions. */
+/** Users, ACLs and quotas. */
 
 import {
   type AclRule,
@@ -23,9 +23,8 @@ import {
   planPasswordChange,
   planUserDeletion,
 } from '../../../admin-tools/access/users.ts'
-import { succeeded } from '../../../admin-tools/partial-results.ts'
-import { abortOngoing, OPEN_STATES } from '../../../admin-tools/transactions.ts'
 import type { QuotaEntity } from '../../../client/index.ts'
+import { messageOf } from '../../../common/errors.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import type { Quota } from '../api/views.ts'
 import type { Session } from '../sessions/session.ts'
@@ -45,7 +44,11 @@ function editQuotas<Result>(
 function quotaValueOf(key: string, text: string | null): number | null {
   const kind = QUOTAS.find((one) => one.key === key)
   if (kind === undefined) throw new HttpError(400, `${key} is no quota.`)
-  return text === null ? null : parseQuota(kind, text)
+  try {
+    return text === null ? null : parseQuota(kind, text)
+  } catch (error) {
+    throw new HttpError(400, `${key}: ${messageOf(error)}.`)
+  }
 }
 
 export function addAdministrationRoutes(add: AddEndpoint): void {
@@ -91,15 +94,4 @@ export function addAdministrationRoutes(add: AddEndpoint): void {
       (await planQuotaRemoval(session.cluster, entity)).execute(),
     ),
   )
-
-  add('transactions', async ({ admin }) => {
-    const listed = await admin.listTransactions({ states: OPEN_STATES })
-    const described = await succeeded(
-      admin.describeTransactions(listed.map(({ transactionalId }) => transactionalId)),
-    )
-    return described
-      .filter(({ state }) => OPEN_STATES.includes(state))
-      .map((transaction) => ({ ...transaction, producerId: String(transaction.producerId) }))
-  })
-  add('transaction/abort', ({ admin, input }) => abortOngoing(admin, input))
 }

@@ -1,6 +1,7 @@
 /** Connectors and plugins. Connect sees only the console, so the rights that it asks of its callers are checked here. */
 
 import { connectorPath } from '../../../admin-tools/connect-client.ts'
+import { planSinkSkip } from '../../../admin-tools/connector-skip.ts'
 import { topicsIn, type VerificationReport } from '../../../admin-tools/connector-verification.ts'
 import { describeConnectorDeletion } from '../../../admin-tools/impact/losses.ts'
 import { HttpError } from '../../common/http/errors.ts'
@@ -110,6 +111,8 @@ export function addConnectRoutes(router: Router, call: CallConnect, connectors: 
     send('POST', input.name, `/restart?includeTasks=true&onlyFailed=${input.onlyFailed}`),
   )
   manage('connector/restart-task', ({ input }) => send('POST', input.name, `/tasks/${input.task}/restart`))
+  manage('connector/skip-losses', async ({ input }) => (await planSinkSkip(call, input.name, input)).losses)
+  manage('connector/skip', async ({ input }) => (await planSinkSkip(call, input.name, input)).execute())
   manage('connector/reset-offsets', ({ input }) => send('DELETE', input.name, '/offsets'))
   read('connector/losses', async ({ input: { name } }) =>
     describeConnectorDeletion(name, (await connectors.describe(name, false)).config),

@@ -1,4 +1,6 @@
 /** Why the user may not do something, so that a page can disable its button. It enforces nothing, and omits what it cannot know. */
+import { aclRows, fetchAcls } from '../../../admin-tools/access/acls.ts'
+import { mayAbort } from '../../../admin-tools/transactions.ts'
 import { describeClassicGroups } from '../../../client/internal.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import { allows, CLUSTER, fetchOperations, forbidden, type Operation } from '../../common/security/rights.ts'
@@ -47,18 +49,29 @@ async function clusterDenials(session: Session, router: Router): Promise<Denials
   }
 }
 
+/** DELETE on the cluster allows deleting any topic. A broker reports only the DESCRIBE that it implies, so the ACLs decide. */
+async function mayDeleteAnyTopic(session: Session): Promise<boolean> {
+  if (!allows(await fetchBits(session, CLUSTER), 'DESCRIBE')) return false
+  const acls = await fetchAcls(session.cluster, session.user ?? undefined).catch(orNull)
+  return (
+    acls === null ||
+    aclRows(acls).some(
+      ({ resourceType, permission, operation }) =>
+        resourceType === 'Cluster' && permission === 'ALLOW' && ['DELETE', 'ALL'].includes(operation),
+    )
+  )
+}
+
 async function topicDenials(session: Session, name: string): Promise<Denials> {
-  const [bits, onCluster] = await Promise.all([fetchBits(session, name), fetchBits(session, CLUSTER)])
+  const bits = await fetchBits(session, name)
   const unless = (operation: Operation): string | undefined => denialOf(bits, operation, `topic ${name}`)
-  // DELETE on the cluster allows deleting any topic. A broker reports only the DESCRIBE that it implies.
-  const mayDeleteAny = allows(onCluster, 'DESCRIBE')
   return {
     'topic:read': unless('READ'),
     'topic:write': unless('WRITE'),
     'topic:alter': unless('ALTER'),
     'topic:configure': unless('ALTER_CONFIGS'),
     'topic:empty': unless('DELETE'),
-    'topic:delete': mayDeleteAny ? undefined : unless('DELETE'),
+    'topic:delete': unless('DELETE') && !(await mayDeleteAnyTopic(session)) ? unless('DELETE') : undefined,
   }
 }
 
@@ -67,6 +80,7 @@ async function groupDenials({ cluster }: Session, name: string): Promise<Denials
   const bits = group?.authorizedOperations ?? OMITTED
   return {
     'group:reset': denialOf(bits, 'READ', `group ${name}`),
+    'group:configure': denialOf(bits, 'ALTER_CONFIGS', `group ${name}`),
     'group:delete': denialOf(bits, 'DELETE', `group ${name}`),
   }
 }
@@ -76,6 +90,11 @@ export function addDenialsRoute(router: Router): void {
     cluster: (session) => clusterDenials(session, router),
     topic: topicDenials,
     group: groupDenials,
+    transaction: async ({ cluster }, name) => ({
+      'transaction:abort': (await mayAbort(cluster, name))
+        ? undefined
+        : forbidden('do this', `WRITE on transactional id ${name}`).message,
+    }),
     subject: async ({ rights }, name) => ({
       'subject:change': await refusalOf(() => rights.requireOnSubjects('write', [name])),
     }),

@@ -63,6 +63,11 @@ async function groupView({ session, input }: GroupCall): Promise<GroupView> {
 function destinationOf({ to, at }: ResetInput): ResetRequest['to'] {
   if (to === 'earliest' || to === 'latest') return to === 'earliest' ? EARLIEST : LATEST
   if (to === 'shift') return { kind: to, by: s.integer.read(at, 'at') }
+  if ((at ?? 0) < 0)
+    throw new HttpError(
+      400,
+      to === 'time' ? 'The time must not be before 1970.' : 'The offset must not be negative.',
+    )
   const amount = s.natural.read(at, 'at')
   return to === 'time' ? { kind: to, timeMs: amount } : { kind: to, offset: amount }
 }
@@ -100,7 +105,7 @@ function addSkipRoutes(add: AddEndpoint, sources: PayloadSources): void {
 
 export function addGroupRoutes(add: AddEndpoint, sources: PayloadSources): void {
   add('groups', async ({ session }) =>
-    (await session.monitor.groups.get()).map(({ committed, ...summary }) => summary),
+    (await session.monitor.groups.get()).map(({ committed, lagByTopic, ...summary }) => summary),
   )
   add('group', groupView)
   add('group/chart', async ({ session, input }) => session.monitor.history.lag(input.group))

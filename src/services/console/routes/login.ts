@@ -23,7 +23,11 @@ export function addLoginRoutes(
     clusters: clusters.map(({ name, path }) => ({ name, path })),
   })
 
-  router.withoutLogin('session', async ({ request }) => viewOf(sessions.visitorOf(cookie.read(request))))
+  router.withoutLogin('session', async ({ request }) => {
+    const id = cookie.read(request)
+    const view = viewOf(sessions.visitorOf(id))
+    return id && view.state === 'logged-out' ? { ...view, endReason: sessions.endReasonOf(id) } : view
+  })
 
   router.withoutLogin('login', async ({ input, request, reply }) => {
     const username = input.mechanism === 'oauthbearer' ? '' : USERNAME.read(input.username, 'username')

@@ -45,12 +45,22 @@ function delayOf({ figures, overall }: LinkedConnector, nowMs: number): Pipeline
   return { status: 'stale', value, ageMs, reason: 'The capture has read no change since then.' }
 }
 
+/** A group keeps its offsets in a topic that the sink no longer reads, and falls behind there for ever. */
+function sinkFigures(
+  { groupId, usesTopic }: LinkedConnector,
+  samples: Samples,
+): ReturnType<typeof groupFigures> {
+  const lags = [...(samples.groups.get(groupId)?.lagByTopic ?? [])]
+  const current = lags.filter(([topic]) => usesTopic(topic)).map(([, lag]) => lag)
+  return { ...groupFigures(groupId, samples), lag: current.length === 0 ? null : sumOrNull(current) }
+}
+
 function connectorStep(connector: LinkedConnector, samples: Samples): Processor {
-  const { name, type, plugin, overall, figures, topics, groupId } = connector
+  const { name, type, plugin, overall, figures, topics } = connector
   const isSink = type === 'sink'
   // A source has no group, so its rate is that of its topics.
   const ownFigures = isSink
-    ? groupFigures(groupId, samples)
+    ? sinkFigures(connector, samples)
     : { groupId: null, lag: null, rate: sumOrNull(topics.map((topic) => samples.history.topicRate(topic))) }
   return {
     id: `connector ${name}`,

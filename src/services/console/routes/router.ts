@@ -109,7 +109,7 @@ export class Router {
         return await next({ session, admin: session.client.admin })
       } catch (error) {
         // The password has changed, or the token has expired.
-        if (isLoginRefused(error)) await sessions.logOut(this.cookie.read(request))
+        if (isLoginRefused(error)) await sessions.logOut(this.cookie.read(request), 'refused')
         throw error
       }
     })

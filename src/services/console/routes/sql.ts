@@ -57,6 +57,14 @@ function rethrow(error: unknown, isUsersLogin: boolean): never {
   throw new HttpError(error.status === 400 ? 404 : 502, error.message)
 }
 
+const isChange = ({ text }: ScriptStatement): boolean => !READING.includes(keywordOf(text))
+
+/** Only a refusal, of the connection or of the request, shows that a statement was not executed. */
+function wasRefused(error: unknown): boolean {
+  if (error instanceof UnreachableServerError) return /\b(ECONNREFUSED|ENOTFOUND)\b/.test(error.message)
+  return error instanceof ServerError && error.status >= 400 && error.status < 500
+}
+
 function allowedStatements(sql: string, isReadOnly: boolean): ScriptStatement[] {
   let statements: ScriptStatement[]
   try {
@@ -66,7 +74,7 @@ function allowedStatements(sql: string, isReadOnly: boolean): ScriptStatement[] 
   }
   if (statements.length > STATEMENTS_MAX)
     throw new HttpError(400, `Run at most ${STATEMENTS_MAX} statements at once.`)
-  if (isReadOnly && statements.some(({ text }) => !READING.includes(keywordOf(text))))
+  if (isReadOnly && statements.some(isChange))
     throw new HttpError(403, `The console is in read-only mode, and runs only ${READING.join(', ')}.`)
   return statements
 }
@@ -93,19 +101,26 @@ async function run(
 
   const slot = slots.take(session, false)
   try {
-    for (const statement of statements)
+    for (const [index, statement] of statements.entries())
       try {
         for await (const event of sql.execute(statement.text, response.signal))
           await response.write(lineOf(eventOf(event)))
         // Only its start, because values and properties can be secret.
         const start = /^[\w\s]{0,100}/.exec(statement.text)?.[0].trim()
-        if (!READING.includes(keywordOf(statement.text)))
+        if (isChange(statement))
           log.info('Executed sql/run', { user: session.user, object: JSON.stringify({ statement: start }) })
+        if (index + 1 < statements.length) await response.write(lineOf({ completed: index + 1 }))
       } catch (error) {
         const failure = errorAt(statement, response.signal.reason ?? error)
         const { message } = failure
         const isPlaced = statements.length === 1 || failure instanceof ScriptSyntaxError
-        return response.end(lineOf({ error: isPlaced ? message : `Line ${statement.line}: ${message}` }))
+        const isUnknown = isChange(statement) && !wasRefused(error)
+        return response.end(
+          lineOf({
+            error: isPlaced ? message : `Line ${statement.line}: ${message}`,
+            ...(isUnknown && { isUnknown }),
+          }),
+        )
       }
     response.end(lineOf({ executed: statements.length }))
   } finally {
@@ -201,6 +216,13 @@ export function addSqlRoutes(router: Router, access: SqlAccess, shared: Shared):
   )
   add('sql/query/skip', ({ input: { id, failure }, session }) =>
     control(`SKIP ${quoted(id)} '${failure.replaceAll("'", "''")}';`, session),
+  )
+  add('sql/plan', async ({ input }) =>
+    allowedStatements(input.sql, router.cluster.isReadOnly).map((statement) => ({
+      text: statement.text,
+      line: statement.line,
+      isChange: isChange(statement),
+    })),
   )
   add('sql/run', async (call) => {
     router.refuseIfMasked('Running SQL')

@@ -29,6 +29,14 @@ interface Login extends Visitor {
 
 const SWEEP_INTERVAL_MS = 10_000
 
+const END_REASONS = {
+  idle: `Your session has ended, because it was not used for ${consoleLimits.sessionIdleMs / 60_000} minutes.`,
+  old: `Your session has ended, because a session lasts at most ${consoleLimits.sessionLifetimeMs / 3_600_000} hours.`,
+  replaced: `Your session has ended, because a user can have at most ${consoleLimits.sessionsPerUserMax}.`,
+  refused: 'Your session has ended, because the cluster no longer accepts its password or token.',
+  unknown: 'Your session has ended. The console may have restarted.',
+}
+
 function saslOf({ mechanism, username, password }: LoginInput): SaslOptions {
   return mechanism === 'oauthbearer'
     ? { mechanism, oauthBearerProvider: async () => ({ value: password }) }
@@ -48,6 +56,8 @@ export class SessionStore {
   readonly #anonymous: Visitor
   /** By the cookie's value. */
   readonly #logins = new Map<string, Login>()
+  /** Of the sessions that have ended last, by the cookie's value. */
+  readonly #endReasons = new Map<string, keyof typeof END_REASONS>()
   readonly #limiter = new LoginLimiter()
   readonly #timers: readonly Timer[]
 
@@ -109,8 +119,17 @@ export class SessionStore {
     return id
   }
 
-  async logOut(id: string | undefined): Promise<void> {
+  /** For a visitor who has a cookie, but no session. */
+  endReasonOf(id: string): string {
+    return END_REASONS[this.#endReasons.get(id) ?? 'unknown']
+  }
+
+  async logOut(id: string | undefined, reason?: keyof typeof END_REASONS): Promise<void> {
     const login = this.#logins.get(id ?? '')
+    if (id !== undefined && login !== undefined && reason !== undefined) this.#endReasons.set(id, reason)
+    if (this.#endReasons.size > consoleLimits.sessionsMax)
+      this.#endReasons.delete(this.#endReasons.keys().next().value as string)
+
     this.#logins.delete(id ?? '')
     await login?.session.close()
   }
@@ -130,7 +149,7 @@ export class SessionStore {
   #makeRoomFor(user: string): void {
     const own = [...this.#logins].filter(([, { session }]) => session.user === user)
     const [oldest] = own.sort(([, a], [, b]) => a.usedMs - b.usedMs)
-    if (own.length >= consoleLimits.sessionsPerUserMax) void this.logOut(oldest?.[0])
+    if (own.length >= consoleLimits.sessionsPerUserMax) void this.logOut(oldest?.[0], 'replaced')
     if (this.#logins.size >= consoleLimits.sessionsMax)
       throw new HttpError(
         503,
@@ -140,13 +159,13 @@ export class SessionStore {
 
   #endRefused(): void {
     for (const [id, { check }] of this.#logins)
-      void check.isRevoked().then((isRevoked) => (isRevoked ? this.logOut(id) : undefined))
+      void check.isRevoked().then((isRevoked) => (isRevoked ? this.logOut(id, 'refused') : undefined))
   }
 
   #endExpired(): void {
     const nowMs = this.#world.clock.wallMs()
     for (const [id, { startMs, usedMs }] of this.#logins)
-      if (nowMs - usedMs > consoleLimits.sessionIdleMs || nowMs - startMs > consoleLimits.sessionLifetimeMs)
-        void this.logOut(id)
+      if (nowMs - usedMs > consoleLimits.sessionIdleMs) void this.logOut(id, 'idle')
+      else if (nowMs - startMs > consoleLimits.sessionLifetimeMs) void this.logOut(id, 'old')
   }
 }

@@ -31,6 +31,8 @@ export class Session {
   readonly clock: Clock
   readonly cluster: Cluster
   readonly client: Client
+  /** For reads that the controller serves. Without a quorum, they would hold up every later request on a shared connection. */
+  readonly controllerReads: Cluster
   readonly rights: Rights
   readonly monitor: Monitor
   readonly #end = new AbortController()
@@ -42,6 +44,7 @@ export class Session {
     this.clock = world.clock
     this.cluster = world.connect({ ...connection, ...TIMING, clientId: CLIENT_ID }, REMEDIES)
     this.client = new Client(this.cluster)
+    this.controllerReads = this.cluster.fork()
     this.rights = new Rights(this.cluster)
     this.monitor = new Monitor(this.cluster, world.clock, log)
   }
@@ -54,6 +57,6 @@ export class Session {
     this.#end.abort(new HttpError(401, 'The session has ended.'))
     this.monitor.close()
     await closeQuietly({ close: () => this.client.close({ signal: AbortSignal.abort() }) })
-    await this.cluster.close()
+    await Promise.all([this.cluster.close(), this.controllerReads.close()])
   }
 }

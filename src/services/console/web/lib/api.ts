@@ -27,6 +27,8 @@ export class ApiError extends Error {
   }
 }
 
+const noResponse = (): ApiError => new ApiError(0, 'The console does not respond. Check that it is running.')
+
 const REFRESH_MS = 3_000
 /** A read that takes longer makes the previous value stale. */
 const LATE_MS = 10_000
@@ -72,10 +74,12 @@ export async function send(
   }
   const post = body && { method: 'POST', headers, body: JSON.stringify(body) }
   const response = await fetch(url, { ...post, signal: signal ?? null }).catch(() => {
-    throw signal?.reason ?? new ApiError(0, 'The console does not respond. Check that it is running.')
+    throw signal?.reason ?? noResponse()
   })
   if (response.ok) return response
   const failure: { error_code?: number; message?: string } = await response.json().catch(() => ({}))
+  // A proxy responds so if it has lost the console's response.
+  if (failure.message === undefined && [502, 503, 504].includes(response.status)) throw noResponse()
   const isStale = failure.error_code === STALE_CSRF_TOKEN
   if (mayRetry && (isStale || response.status === 401)) {
     await loadSession()
@@ -236,7 +240,8 @@ export function useDenial(ability: Ability | undefined, name?: string): string |
   const { data } = useApi(
     'denials',
     { scope, name },
-    { refreshMs: RIGHTS_REFRESH_MS, enabled: ability !== undefined },
+    // The broker audits each check of a transactional id, so that one is not repeated.
+    { refreshMs: scope !== 'transaction' && RIGHTS_REFRESH_MS, enabled: ability !== undefined },
   )
   return ability && data?.[ability]
 }

@@ -1,4 +1,4 @@
-/** The configs of a topic or a broker. */
+/** The configs of a topic, a broker or a group. */
 
 import { Pencil, Undo2 } from 'lucide-react'
 import { type Ability, versionOf } from '../../api/constants.ts'
@@ -12,14 +12,14 @@ import { Empty, Loaded } from '../ui/states.tsx'
 import { type Column, Table } from '../ui/table.tsx'
 
 interface Owner {
-  readonly type: 'topic' | 'broker'
+  readonly type: 'topic' | 'broker' | 'group'
   readonly name: string
 }
 
-const OWN_SOURCES = { topic: 'topic', broker: 'dynamic broker' }
+const OWN_SOURCES = { topic: 'topic', broker: 'dynamic broker', group: 'group' }
 
 function rightOf({ type, name }: Owner): { needs: Ability; on?: string } {
-  return type === 'topic' ? { needs: 'topic:configure', on: name } : { needs: 'cluster:configure' }
+  return type === 'broker' ? { needs: 'cluster:configure' } : { needs: `${type}:configure`, on: name }
 }
 
 /** The amount in a readable unit, if the config's name tells its unit. */
@@ -38,6 +38,8 @@ function EditConfig({
 }) {
   const submit = async (values: FormValues): Promise<string | null> => {
     const change = { ...owner, config: name, value: values('value') }
+    if (change.value.trim() === '' && /^-?\d+$/.test(value ?? ''))
+      throw new Error(`${name} needs a number. To return to the default, reset it.`)
     const save = async (): Promise<string> => {
       await command('configs/alter', { ...change, seen: versionOf(value) })
       return `Changed ${name}`
@@ -103,7 +105,7 @@ function ResetConfig({
 function columnsOf(owner: Owner): Column<ConfigView>[] {
   const isOwn = ({ source }: ConfigView): boolean => source === OWN_SOURCES[owner.type]
   return [
-    { title: 'Name', kind: 'code', value: ({ name }) => name },
+    { title: 'Name', kind: 'code', wraps: true, value: ({ name }) => name },
     {
       title: 'Value',
       kind: 'code',

@@ -15,6 +15,14 @@ interface FindingsProps extends Pick<ExplanationView, 'findings'> {
   readonly actionOf?: ((finding: Finding) => ReactNode) | undefined
 }
 
+/** The messages are also the CLI's, which has its times in UTC. A time in a quoted key stays as it is. */
+function withLocalTimes(message: string): string {
+  return message.replace(
+    /"(?:[^"\\]|\\.)*"|(?<=\b(?:since|until|on) )\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ/g,
+    (found) => (found.startsWith('"') ? found : localTime(Date.parse(found)).slice(0, 19)),
+  )
+}
+
 function Item({
   finding,
   timeMs,
@@ -34,7 +42,7 @@ function Item({
       </span>
       <div>
         {topic !== null && <b>{`${topic}-${partition}: `}</b>}
-        {visible(message)}
+        {visible(withLocalTimes(message))}
         {remedy !== null && <p className="muted">{remedy}</p>}
         {action}
       </div>

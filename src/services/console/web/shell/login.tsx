@@ -30,6 +30,7 @@ export function LoginPage({ session }: { readonly session: SessionView }) {
             Use your Kafka credentials. The cluster's ACLs decide what you can see and change.
           </p>
         </div>
+        {session.endReason && <Notice tone="info">{session.endReason}</Notice>}
         <ClusterField clusters={session.clusters} />
         {!isToken && <TextField label="User" name="username" autoComplete="username" required autoFocus />}
         <TextField

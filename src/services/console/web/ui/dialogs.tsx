@@ -1,7 +1,7 @@
 /** Modal dialogs. They live above the page, so that a refresh of the row that opened one does not close it. */
 
 import { X } from 'lucide-react'
-import { type ReactNode, useId, useLayoutEffect, useRef, useState } from 'react'
+import { type ReactNode, type SyntheticEvent, useId, useLayoutEffect, useRef, useState } from 'react'
 import type { Ability } from '../../api/constants.ts'
 import { type Query, sessionStore, shownFailures, useDenial } from '../lib/api.ts'
 import { visible } from '../lib/format.ts'
@@ -71,8 +71,14 @@ export function Dialog({ title, shape, onClose = closeDialog, children }: Dialog
     // Closing returns the focus to the button that opened it.
     return () => dialog?.close()
   }, [])
+  const onCancel = (event: SyntheticEvent): void => {
+    event.preventDefault()
+    onClose()
+    // A browser does not let a page refuse a repeated Escape, so a dialog that stays must be opened again.
+    if (!event.cancelable) setTimeout(() => element.current?.open === false && element.current.showModal())
+  }
   return (
-    <dialog ref={element} className="dialog" data-shape={shape} aria-labelledby={id} onCancel={onClose}>
+    <dialog ref={element} className="dialog" data-shape={shape} aria-labelledby={id} onCancel={onCancel}>
       <header>
         <h2 id={id}>{visible(title)}</h2>
         <Button label="Close" icon={X} iconOnly onClick={onClose} />
@@ -89,7 +95,10 @@ interface FormDialogProps extends Omit<DialogProps, 'onClose'> {
   readonly submitLabel: string
   readonly isDestructive?: boolean
   readonly canSubmit?: boolean
-  readonly extraButton?: ReactNode
+  /** A button that tries the form without submitting it. Its result replaces the last submission's error. */
+  readonly check?: Pick<ButtonProps, 'label' | 'aria-busy'> & { readonly onClick: () => void }
+  /** Escape and the close button then ask before they discard the form. */
+  readonly hasChanges?: boolean
   /** It stays in view while the fields scroll. */
   readonly notice?: ReactNode
   /** Resolves to the message of its success, or to null if it has opened another dialog. */
@@ -100,7 +109,8 @@ export function FormDialog({
   submitLabel,
   isDestructive,
   canSubmit = true,
-  extraButton,
+  check,
+  hasChanges,
   notice,
   onSubmit,
   children,
@@ -110,14 +120,30 @@ export function FormDialog({
     (form) => onSubmit((name) => String(form.get(name) ?? ''), form),
     closeDialog,
   )
+  const [isLeaving, setLeaving] = useState(false)
   return (
-    <Dialog {...props}>
+    <Dialog {...props} onClose={hasChanges ? () => setLeaving(true) : closeDialog}>
       <form onSubmit={submission.onSubmit}>
         <div className="dialog-body">{children}</div>
         {notice}
         {submission.error && <Notice tone="bad">{submission.error.message}</Notice>}
+        {isLeaving && (
+          <Notice tone="warning" title="Discard what you have entered?">
+            <Button label="Keep editing" onClick={() => setLeaving(false)} />{' '}
+            <Button label="Discard" onClick={closeDialog} />
+          </Notice>
+        )}
         <footer>
-          {extraButton}
+          {check && (
+            <Button
+              {...check}
+              disabled={!canSubmit}
+              onClick={() => {
+                submission.clearError()
+                check.onClick()
+              }}
+            />
+          )}
           <Button label="Cancel" onClick={closeDialog} />
           <Button
             type="submit"

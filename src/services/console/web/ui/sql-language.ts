@@ -1,8 +1,8 @@
 /** Highlighting, completion and the key that runs SQL. */
 import { acceptCompletion, autocompletion, type CompletionSource } from '@codemirror/autocomplete'
 import { StreamLanguage } from '@codemirror/language'
-import type { Extension } from '@codemirror/state'
-import { keymap, tooltips } from '@codemirror/view'
+import { type Extension, Prec } from '@codemirror/state'
+import { EditorView, keymap, tooltips } from '@codemirror/view'
 import { complete, KEYWORDS, NO_VOCABULARY, type Vocabulary } from '../../../sql/browser-entry.ts'
 
 export interface SqlEditing {
@@ -47,6 +47,12 @@ export function sqlSupport(current: () => SqlEditing | undefined): Extension {
     // Enter stays a line break, unless an option was chosen with the arrow keys.
     autocompletion({ override: [source], icons: false, selectOnOpen: false }),
     tooltips({ position: 'fixed' }),
+    // A key that is held down would run the statements again as soon as they have ended.
+    Prec.highest(
+      EditorView.domEventHandlers({
+        keydown: ({ repeat, key, ctrlKey, metaKey }) => repeat && key === 'Enter' && (ctrlKey || metaKey),
+      }),
+    ),
     keymap.of([
       { key: 'Mod-Enter', run },
       { key: 'Tab', run: acceptCompletion },

@@ -7,6 +7,7 @@ import { showToast } from './toasts.tsx'
 interface Submission {
   readonly isPending: boolean
   readonly error: Error | null
+  clearError(): void
   onSubmit(event: FormEvent<HTMLFormElement>): void
 }
 
@@ -25,7 +26,7 @@ export function useSubmission(
     }
   }, [form])
 
-  const { mutate, isPending, error } = useMutation({
+  const { mutate, isPending, error, reset } = useMutation({
     // The form may hold a password.
     gcTime: 0,
     async mutationFn(data: FormData) {
@@ -53,6 +54,9 @@ export function useSubmission(
   return {
     isPending,
     error,
+    clearError() {
+      if (error !== null) reset()
+    },
     onSubmit(event) {
       event.preventDefault()
       if (form.isLocked) return

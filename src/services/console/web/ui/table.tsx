@@ -17,6 +17,8 @@ export interface Column<Row> {
   readonly width?: number
   /** `actions` holds buttons, and has no visible title. */
   readonly kind?: 'number' | 'code' | 'actions'
+  /** For what is useless if it is cut off. In a long table, it gets at most two lines. */
+  readonly wraps?: boolean
   /** The room that it claims when the table decides which optional columns fit. The default is its width. */
   readonly widthMin?: number
   /** A table that is too narrow leaves these out: by ascending `priority`, and then from the right. */
@@ -94,17 +96,20 @@ function Heading<Row>({
 }
 
 function Cell<Row>({
-  column: { cell, value, kind },
+  column: { cell, value, kind, wraps },
   row,
+  hasFixedHeight,
 }: {
   readonly column: Column<Row>
   readonly row: Row
+  readonly hasFixedHeight: boolean
 }) {
   const raw = value?.(row) ?? null
   const text = typeof raw === 'string' ? visible(raw) : undefined
+  const content = cell ? cell(row) : typeof raw === 'number' ? count(raw) : text || UNKNOWN
   return (
     <td data-kind={kind} title={text}>
-      {cell ? cell(row) : typeof raw === 'number' ? count(raw) : text || UNKNOWN}
+      {wraps ? <div className={hasFixedHeight ? 'two-lines' : 'wrapped'}>{content}</div> : content}
     </td>
   )
 }
@@ -198,7 +203,7 @@ export function Table<Row>({
           <Fragment key={keyOf(row)}>
             <tr aria-rowindex={start + index + 2}>
               {columns.map((column) => (
-                <Cell key={column.id ?? column.title} column={column} row={row} />
+                <Cell key={column.id ?? column.title} column={column} row={row} hasFixedHeight={isVirtual} />
               ))}
             </tr>
             {isExpanded(row) && (

@@ -146,9 +146,10 @@ function DeleteAcl({ acl }: { readonly acl: Acl }) {
 }
 
 const COLUMNS: readonly Column<Acl>[] = [
-  { title: 'Principal', value: ({ principal }) => principal },
+  { title: 'Principal', wraps: true, value: ({ principal }) => principal },
   {
     title: 'Right',
+    wraps: true,
     value: ({ permission, operation }) => `${permission} ${operation}`,
     cell: ({ permission, operation }) => (
       <>
@@ -157,7 +158,7 @@ const COLUMNS: readonly Column<Acl>[] = [
     ),
   },
   { title: 'Resource type', width: 150, isOptional: true, value: ({ resourceType }) => resourceType },
-  { title: 'Resource', kind: 'code', value: ({ name }) => name },
+  { title: 'Resource', kind: 'code', wraps: true, value: ({ name }) => name },
   { title: 'Pattern', width: 100, isOptional: true, value: ({ patternType }) => patternType },
   { title: 'Host', kind: 'code', width: 130, isOptional: true, value: ({ host }) => host },
   {

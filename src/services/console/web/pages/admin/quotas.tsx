@@ -1,14 +1,14 @@
 /** The client quotas. */
 
 import { Pencil, Plus, Trash } from 'lucide-react'
-import { useState } from 'react'
+import { type ChangeEvent, useState } from 'react'
 import { entityText, QUOTAS } from '../../../../../admin-tools/access/tables.ts'
 import { versionOf } from '../../../api/constants.ts'
 import type { Quota } from '../../../api/views.ts'
 import { command, useApi } from '../../lib/api.ts'
 import { bytes, count, UNKNOWN } from '../../lib/format.ts'
 import { type Option, SelectField, TextField } from '../../ui/controls.tsx'
-import { Action, ConfirmDialog, FormDialog, type FormValues } from '../../ui/dialogs.tsx'
+import { Action, ConfirmDialog, FormDialog } from '../../ui/dialogs.tsx'
 import { Card, Page } from '../../ui/layout.tsx'
 import { Empty, Loaded } from '../../ui/states.tsx'
 import { type Column, Table } from '../../ui/table.tsx'
@@ -30,15 +30,40 @@ const FORMATS = {
 
 const nameOf = ({ entity }: Pick<Quota, 'entity'>): string => entityText(entity)
 
-function SetQuota({ quota }: { readonly quota?: Quota }) {
+/** The console and the broker name a quota by its key, which the form does not show. */
+function withFieldNames(error: Error): never {
+  throw new Error(
+    QUOTAS.reduce((message, { key, flag }) => message.replaceAll(key, TITLES[flag]), error.message),
+  )
+}
+
+interface SetQuotaProps {
+  /** Without it, the user names the entity. */
+  readonly quota?: Quota
+  /** The form shows the values of an entity that is among them. */
+  readonly existing?: readonly Quota[]
+}
+
+function SetQuota({ quota, existing = [] }: SetQuotaProps) {
   const [type, setType] = useState(Object.keys(quota?.entity ?? { user: null }).join(' '))
+  /** By the part of the entity, or the key of the quota. */
+  const [typed, setTyped] = useState<Readonly<Record<string, string>>>({})
   const parts = type.split(' ')
+  const nameIn = (part: string): string | null =>
+    (part === 'user' ? typed[part]?.replace(/^User:/, '') : typed[part]) || null
+  const entity = quota?.entity ?? Object.fromEntries(parts.map((part) => [part, nameIn(part)]))
+  const before = (quota ?? existing.find((one) => versionOf(one.entity) === versionOf(entity)))?.values ?? {}
+  const textOf = (name: string): string => typed[name] ?? String(before[name] ?? '')
+  const fieldOf = (name: string) => ({
+    value: textOf(name),
+    onChange: ({ target }: ChangeEvent<HTMLInputElement>) => setTyped({ ...typed, [name]: target.value }),
+  })
+
   const quotas = QUOTAS.filter(({ key }) => (key === 'connection_creation_rate') === (type === 'ip'))
-  const save = async (text: FormValues): Promise<string> => {
-    const entity = quota?.entity ?? Object.fromEntries(parts.map((part) => [part, text(part) || null]))
-    const changed = quotas.filter(({ key }) => text(key) !== '' || quota?.values[key] !== undefined)
-    const values = Object.fromEntries(changed.map(({ key }) => [key, text(key).trim() || null]))
-    await command('quota/alter', { entity, values, seen: versionOf(quota?.values ?? {}) })
+  const save = async (): Promise<string> => {
+    const changed = quotas.filter(({ key }) => textOf(key) !== '' || before[key] !== undefined)
+    const values = Object.fromEntries(changed.map(({ key }) => [key, textOf(key).trim() || null]))
+    await command('quota/alter', { entity, values, seen: versionOf(before) }).catch(withFieldNames)
     return `Set the quotas of ${nameOf({ entity })}`
   }
   return (
@@ -56,19 +81,17 @@ function SetQuota({ quota }: { readonly quota?: Quota }) {
             onChange={({ target }) => setType(target.value)}
           />
           {parts.map((part) => (
-            <TextField key={part} label={PARTS[part] ?? part} name={part} placeholder="Default for all" />
+            <TextField
+              key={part}
+              label={PARTS[part] ?? part}
+              placeholder="Default for all"
+              {...fieldOf(part)}
+            />
           ))}
         </div>
       )}
       {quotas.map(({ key, flag, meaning }) => (
-        <TextField
-          key={key}
-          label={TITLES[flag]}
-          hint={meaning}
-          name={key}
-          placeholder="No limit"
-          defaultValue={quota?.values[key] ?? ''}
-        />
+        <TextField key={key} label={TITLES[flag]} hint={meaning} placeholder="No limit" {...fieldOf(key)} />
       ))}
     </FormDialog>
   )
@@ -140,7 +163,7 @@ export function QuotasPage() {
             icon={Plus}
             variant="primary"
             needs="cluster:configure"
-            dialog={<SetQuota />}
+            dialog={<SetQuota existing={query.data} />}
           />
         )
       }

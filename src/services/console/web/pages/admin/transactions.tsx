@@ -1,15 +1,28 @@
-/** The open transactions. */
+/** The open transactions, and those that hang. */
 
 import { Ban } from 'lucide-react'
 import { Link } from 'wouter'
-import type { TransactionView } from '../../../api/views.ts'
+import type { HangingTransaction, TopicPartition, TransactionView } from '../../../api/views.ts'
 import { command, useApi } from '../../lib/api.ts'
-import { duration, partitionName, UNKNOWN } from '../../lib/format.ts'
+import { countOf, duration, partitionName, UNKNOWN } from '../../lib/format.ts'
 import { pathOf } from '../../lib/location.ts'
 import { Action, ConfirmDialog } from '../../ui/dialogs.tsx'
 import { Badge, Card, Page } from '../../ui/layout.tsx'
-import { Empty, Loaded } from '../../ui/states.tsx'
+import { Empty, Loaded, Notice } from '../../ui/states.tsx'
 import { type Column, Table } from '../../ui/table.tsx'
+
+/** The search covers every partition. */
+const HANGING_REFRESH_MS = 10_000
+/** The default of `transaction.max.timeout.ms`, after which a coordinator would have ended the transaction. */
+const TIMEOUT_MS_MAX = 15 * 60_000
+
+function PartitionLink({ topic, partition }: TopicPartition) {
+  return (
+    <Link href={`${pathOf('topics', topic)}?partition=${partition}&uncommitted=true`}>
+      {partitionName({ topic, partition })}
+    </Link>
+  )
+}
 
 function Abort({ transactionalId, startTimeMs }: TransactionView) {
   const abort = async (): Promise<string> => {
@@ -48,9 +61,7 @@ const COLUMNS: readonly Column<TransactionView>[] = [
       partitions.map((one, index) => (
         <span key={partitionName(one)}>
           {index > 0 && ', '}
-          <Link href={`${pathOf('topics', one.topic)}?partition=${one.partition}&uncommitted=true`}>
-            {partitionName(one)}
-          </Link>
+          <PartitionLink {...one} />
         </span>
       )),
   },
@@ -84,16 +95,104 @@ const COLUMNS: readonly Column<TransactionView>[] = [
         label={`Abort ${transaction.transactionalId}`}
         icon={Ban}
         iconOnly
+        needs="transaction:abort"
+        on={transaction.transactionalId}
         dialog={<Abort {...transaction} />}
       />
     ),
   },
 ]
 
+const idleMsOf = ({ lastTimestampMs }: HangingTransaction): number => Date.now() - lastTimestampMs
+
+const placeOf = (transaction: HangingTransaction): string =>
+  `offset ${transaction.startOffset} of ${partitionName(transaction)}`
+
+function AbortHanging(transaction: HangingTransaction) {
+  const { topic, partition, startOffset } = transaction
+  const losses = useApi('transaction/hanging-losses', { topic, partition, startOffset }, { refreshMs: false })
+  const abort = async (): Promise<string> => {
+    await command('transaction/abort-hanging', { topic, partition, startOffset })
+    return `Aborted the transaction at ${placeOf(transaction)}`
+  }
+  const warning = idleMsOf(transaction) < TIMEOUT_MS_MAX && (
+    <Notice tone="warning">
+      Its last write is recent. If it has a transactional id that you may not describe, it does not hang, and
+      can still commit in its other partitions.
+    </Notice>
+  )
+  return (
+    <ConfirmDialog
+      title={`Abort the transaction at ${placeOf(transaction)}?`}
+      submitLabel="Abort"
+      losses={losses}
+      warning={warning}
+      onSubmit={abort}
+    >
+      It is aborted in this partition only. Consumers with read_committed then go on.
+    </ConfirmDialog>
+  )
+}
+
+const HANGING_COLUMNS: readonly Column<HangingTransaction>[] = [
+  { title: 'Partition', value: partitionName, cell: (row) => <PartitionLink {...row} /> },
+  { title: 'First offset', kind: 'number', width: 120, value: ({ startOffset }) => startOffset },
+  {
+    title: 'Producer id',
+    kind: 'number',
+    width: 190,
+    isOptional: true,
+    value: ({ producerId }) => producerId,
+  },
+  {
+    title: 'Last write',
+    kind: 'number',
+    width: 130,
+    isOptional: true,
+    value: idleMsOf,
+    cell: (row) => `${duration(idleMsOf(row))} ago`,
+  },
+  {
+    title: 'Actions',
+    kind: 'actions',
+    width: 56,
+    cell: (row) => (
+      <Action
+        label={`Abort at ${placeOf(row)}`}
+        icon={Ban}
+        iconOnly
+        needs="cluster:alter"
+        dialog={<AbortHanging {...row} />}
+      />
+    ),
+  },
+]
+
+function Hanging({ rows }: { readonly rows: readonly HangingTransaction[] }) {
+  if (rows.length === 0) return null
+  return (
+    <Card title="Transactions without a coordinator">
+      <Notice tone="warning">
+        No transactional id that you may describe has these. Until one is aborted, read_committed consumers
+        wait at its first offset.
+      </Notice>
+      <Table
+        label="Hanging transactions"
+        rows={rows}
+        columns={HANGING_COLUMNS}
+        keyOf={placeOf}
+        empty={null}
+      />
+    </Card>
+  )
+}
+
 export function TransactionsPage() {
   const query = useApi('transactions', {})
+  const hanging = useApi('transactions/hanging', {}, { refreshMs: HANGING_REFRESH_MS })
+  const hasNoOthers = hanging.data?.transactions.length === 0 && hanging.data.uncheckedCount === 0
   const empty = (
-    <Empty title="No open transactions">
+    <Empty title={hasNoOthers ? 'No open transactions' : 'No coordinator lists an open transaction'}>
       <p>While one is open, read_committed consumers wait at its first offset.</p>
     </Empty>
   )
@@ -112,6 +211,19 @@ export function TransactionsPage() {
           )}
         </Loaded>
       </Card>
+      <Loaded query={hanging}>
+        {({ transactions, uncheckedCount }) => (
+          <>
+            <Hanging rows={transactions} />
+            {uncheckedCount > 0 && (
+              <Notice tone="info">
+                Not checked for hanging transactions: {countOf(uncheckedCount, 'partition')}. That needs READ
+                on the topic, and a leader that responds.
+              </Notice>
+            )}
+          </>
+        )}
+      </Loaded>
     </Page>
   )
 }

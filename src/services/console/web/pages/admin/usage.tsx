@@ -1,6 +1,7 @@
 /** Usage and cost by topic and principal. */
 
 import { Download } from 'lucide-react'
+import { useState } from 'react'
 import type { UsageInput } from '../../../api/endpoints.ts'
 import type { UsageView } from '../../../api/views.ts'
 import { urlOf, useApi } from '../../lib/api.ts'
@@ -89,28 +90,41 @@ function Totals({
   )
 }
 
+interface DayFieldProps {
+  readonly label: string
+  readonly day: string
+  readonly onChange: (day: string) => void
+}
+
+/** It shows the day of the URL, except while the user has typed only a part of another. */
+function DayField({ label, day, onChange }: DayFieldProps) {
+  const [isIncomplete, setIncomplete] = useState(false)
+  return (
+    <TextField
+      label={label}
+      type="date"
+      value={isIncomplete ? '' : day}
+      onBlur={() => setIncomplete(false)}
+      onChange={({ target }) => {
+        setIncomplete(target.value === '')
+        if (target.value !== '') onChange(target.value)
+      }}
+    />
+  )
+}
+
 export function UsagePage() {
   const today = new Date().toISOString().slice(0, 10)
   const [from, setFrom] = useParameter('from', `${today.slice(0, 8)}01`)
   const [to, setTo] = useParameter('to', today)
   const [by, setBy] = useParameter('by', 'topic')
   const input = { from, to, by } as UsageInput
-  const query = useApi('usage', input, { refreshMs: false, keepPrevious: true })
+  const query = useApi('usage', input, { refreshMs: false })
   const showsInternal = useShowsInternal()
   const tools = (
     <>
-      <TextField
-        label="First day (UTC)"
-        type="date"
-        defaultValue={from}
-        onChange={({ target }) => setFrom(target.value)}
-      />
-      <TextField
-        label="Last day"
-        type="date"
-        defaultValue={to}
-        onChange={({ target }) => setTo(target.value)}
-      />
+      <DayField label="First day (UTC)" day={from} onChange={setFrom} />
+      <DayField label="Last day" day={to} onChange={setTo} />
       <SelectField
         label="Group by"
         options={GROUPINGS}

@@ -62,9 +62,10 @@ const COLUMNS: readonly Column<User>[] = [
   { title: 'From', kind: 'code', isOptional: true, value: ({ addresses }) => addresses.join(', ') },
   {
     title: 'Last use',
+    width: 170,
     isOptional: true,
     value: ({ lastUseMs }) => lastUseMs,
-    cell: ({ lastUseMs }) => (lastUseMs === null ? UNKNOWN : localTime(lastUseMs)),
+    cell: ({ lastUseMs }) => (lastUseMs === null ? UNKNOWN : localTime(lastUseMs).slice(0, 19)),
   },
   {
     title: 'Rights',

@@ -24,12 +24,15 @@ export function Replica({
   layout,
   broker,
   shows,
+  isUp = true,
 }: {
   readonly layout: PartitionLayout
   readonly broker: number
   readonly shows: 'partition' | 'broker'
+  /** Of the broker. Without a quorum, a dead one stays in the ISR. */
+  readonly isUp?: boolean
 }) {
-  const role = roleOf(layout, broker)
+  const role = isUp ? roleOf(layout, broker) : 'offline'
   const label = `Partition ${layout.partition} on broker ${broker}: ${ROLES[role].toLowerCase()}`
   return (
     <span className="replica" data-role={role} role="img" aria-label={label} title={label}>
@@ -75,12 +78,18 @@ function Placement({ placement: { brokers, topics, topicCount } }: { readonly pl
                   <p className="muted">{`${partitions.length} of ${count(partitionCount)} partitions`}</p>
                 )}
               </th>
-              {brokers.map(({ id }) => (
+              {brokers.map(({ id, isUp }) => (
                 <td key={id}>
                   {partitions
                     .filter(({ replicas }) => replicas.includes(id))
                     .map((layout) => (
-                      <Replica key={layout.partition} layout={layout} broker={id} shows="partition" />
+                      <Replica
+                        key={layout.partition}
+                        layout={layout}
+                        broker={id}
+                        shows="partition"
+                        isUp={isUp}
+                      />
                     ))}
                 </td>
               ))}

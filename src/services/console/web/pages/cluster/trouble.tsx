@@ -77,7 +77,11 @@ export function LaggingGroups({ groups }: { readonly groups: readonly GroupSumma
   const stepsByGroup = new Map([...useSteps().values()].map((step) => [step.groupId, step]))
   const rows = lags.slice(0, GROUPS_MAX).flatMap(({ groupId, lag }): LagRow[] => {
     const group = groups.find((one) => one.groupId === groupId)
-    return group ? [{ ...group, lag, step: stepsByGroup.get(groupId) }] : []
+    const step = stepsByGroup.get(groupId)
+    // The lag in a topic that a sink no longer reads is only its group's.
+    const hasOldTopics =
+      step?.kind === 'sink' && group?.topics.some((topic) => !step.inputs.includes(`topic ${topic}`))
+    return group ? [{ ...group, lag, step: hasOldTopics ? undefined : step }] : []
   })
   if (rows.length === 0) return null
 

@@ -1,6 +1,6 @@
 /** The page of one connector. */
 
-import type { ConnectorOffset, ConnectorView, UnitState } from '../../../api/connect.ts'
+import type { ConnectorOffset, ConnectorView } from '../../../api/connect.ts'
 import { useApi } from '../../lib/api.ts'
 import { bytes, countOf, duration, localTime, UNKNOWN, visible } from '../../lib/format.ts'
 import { pathOf } from '../../lib/location.ts'
@@ -10,6 +10,7 @@ import { type Column, Table } from '../../ui/table.tsx'
 import { StepTopics } from '../pipelines/step-topics.tsx'
 import { StepState, stepFigures, useSteps } from '../pipelines/steps.tsx'
 import { ConnectorActions, ResetOffsets, RestartTask } from './actions.tsx'
+import { Problems } from './problems.tsx'
 import { runningTasks, StateBadge, shortName } from './states.tsx'
 import { isVerifiable, Verification } from './verification.tsx'
 
@@ -20,22 +21,6 @@ const OFFSET_COLUMNS: readonly Column<ConnectorOffset>[] = [
   { title: 'Partition', kind: 'code', value: ({ partition }) => partition },
   { title: 'Offset', kind: 'code', value: ({ offset }) => offset },
 ]
-
-function Trace({ title, unit: { state, trace } }: { readonly title: string; readonly unit: UnitState }) {
-  if (trace === null) return null
-  const [summary, ...stack] = trace.replaceAll('\t', '    ').split(/\r?\n/).map(visible)
-  return (
-    <Notice tone={state === 'FAILED' ? 'bad' : 'warning'} title={title}>
-      {summary}
-      {stack.length > 0 && (
-        <details className="trace">
-          <summary>Details</summary>
-          <pre>{stack.join('\n')}</pre>
-        </details>
-      )}
-    </Notice>
-  )
-}
 
 function lastCommitOf({ tasks }: ConnectorView): Record<string, string> {
   const ages = tasks.flatMap(({ lastCommitAgeMs }) => lastCommitAgeMs ?? [])
@@ -86,12 +71,12 @@ function Tasks({ connector }: Props) {
   ]
   return (
     <>
-      <Trace title="Connector" unit={connector} />
+      <Problems name={name} title="Connector" unit={connector} />
       {tasks
         .filter(({ trace }) => trace !== null)
         .slice(0, TRACES_MAX)
         .map((task) => (
-          <Trace key={task.id} title={`Task ${task.id}`} unit={task} />
+          <Problems key={task.id} name={name} title={`Task ${task.id}`} unit={task} />
         ))}
       <Card>
         <Table

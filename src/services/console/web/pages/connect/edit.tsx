@@ -8,7 +8,7 @@ import type { InputOf } from '../../../api/endpoints.ts'
 import { command, useApi } from '../../lib/api.ts'
 import { countOf, visible } from '../../lib/format.ts'
 import { navigate, pathOf } from '../../lib/location.ts'
-import { Button, Checkbox, type Option, SelectField, TextField } from '../../ui/controls.tsx'
+import { Checkbox, type Option, SelectField, TextField } from '../../ui/controls.tsx'
 import { FormDialog } from '../../ui/dialogs.tsx'
 import { Editor } from '../../ui/editor.tsx'
 import { Notice } from '../../ui/states.tsx'
@@ -148,10 +148,8 @@ function inputOf(typedName: string, text: string): InputOf<'connector/validate'>
 }
 
 export function EditConnector({ connector }: { readonly connector?: ConnectorView }) {
-  const [draft, setDraft] = useState({
-    name: connector?.name ?? '',
-    text: connector ? configText(connector.config) : '',
-  })
+  const initial = { name: connector?.name ?? '', text: connector ? configText(connector.config) : '' }
+  const [draft, setDraft] = useState(initial)
   const input = () => inputOf(connector?.name ?? draft.name.trim(), draft.text)
   const check = useMutation({ mutationFn: async () => checkConfig(input()) })
   const isOverriding = failsOnlyOnRecord(check.data)
@@ -178,14 +176,8 @@ export function EditConnector({ connector }: { readonly connector?: ConnectorVie
       shape="wide"
       submitLabel={(connector ? 'Save' : 'Create') + (isOverriding ? ' anyway' : '')}
       canSubmit={isFilled}
-      extraButton={
-        <Button
-          label="Validate"
-          disabled={!isFilled}
-          aria-busy={check.isPending}
-          onClick={() => check.mutate()}
-        />
-      }
+      hasChanges={draft.name !== initial.name || draft.text !== initial.text}
+      check={{ label: 'Validate', 'aria-busy': check.isPending, onClick: () => check.mutate() }}
       notice={
         check.error ? (
           <Notice tone="bad">{check.error.message}</Notice>

@@ -11,6 +11,7 @@ import { Action, ConfirmDialog } from '../../ui/dialogs.tsx'
 import { Card, Figures, Meter, Page, type Tab, Tabs } from '../../ui/layout.tsx'
 import { Empty, Loaded } from '../../ui/states.tsx'
 import { type Column, Table } from '../../ui/table.tsx'
+import { Configs } from '../configs.tsx'
 import { Findings, History } from '../explanation.tsx'
 import { ServiceWarning } from '../internal.tsx'
 import { NameLink } from '../links.tsx'
@@ -160,6 +161,7 @@ function tabsOf(group: GroupView, canExplain: boolean): Tab[] {
     ...(canExplain
       ? [{ id: 'rebalances', title: 'Rebalances', content: <Rebalances group={group.groupId} /> }]
       : []),
+    { id: 'configs', title: 'Configs', content: <Configs type="group" name={group.groupId} /> },
   ]
 }
 

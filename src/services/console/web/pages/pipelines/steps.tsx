@@ -65,6 +65,7 @@ export function stepColumns<Row>(stepOf: (row: Row) => PipelineStep | undefined)
     title,
     kind: 'number',
     width: 100,
+    wraps: true,
     isOptional: true,
     priority: 1,
     value: (row) => stepOf(row)?.[field] ?? null,

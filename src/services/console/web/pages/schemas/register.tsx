@@ -6,7 +6,7 @@ import { versionOf } from '../../../api/constants.ts'
 import type { SchemaText, SchemaType, SchemaVersion } from '../../../api/views.ts'
 import { command } from '../../lib/api.ts'
 import { navigate, pathOf } from '../../lib/location.ts'
-import { Button, SelectField, TextArea, TextField } from '../../ui/controls.tsx'
+import { SelectField, TextArea, TextField } from '../../ui/controls.tsx'
 import { FormDialog } from '../../ui/dialogs.tsx'
 import { Editor } from '../../ui/editor.tsx'
 import { Notice } from '../../ui/states.tsx'
@@ -81,14 +81,8 @@ export function RegisterSchema({
       shape="wide"
       submitLabel="Register"
       canSubmit={isFilled}
-      extraButton={
-        <Button
-          label="Check compatibility"
-          disabled={!isFilled}
-          aria-busy={check.isPending}
-          onClick={() => check.mutate()}
-        />
-      }
+      hasChanges={draft.schema !== (latest ? readable(latest) : '')}
+      check={{ label: 'Check compatibility', 'aria-busy': check.isPending, onClick: () => check.mutate() }}
       onSubmit={register}
     >
       <div className="row">

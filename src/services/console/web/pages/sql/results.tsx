@@ -5,7 +5,7 @@ import { cellText } from '../../../../sql/browser-entry.ts'
 import { countOf, visible } from '../../lib/format.ts'
 import { Card } from '../../ui/layout.tsx'
 import { Notice } from '../../ui/states.tsx'
-import type { QueryRows } from './use-run.ts'
+import type { QueryRows } from './runs.ts'
 
 const CELL_LENGTH_MAX = 2_000
 

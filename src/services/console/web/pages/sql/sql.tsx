@@ -47,6 +47,8 @@ type QueryRow = SqlOverview['queries'][number] & { readonly step: PipelineStep |
 const QUERY_COLUMNS: readonly Column<QueryRow>[] = [
   {
     title: 'Query',
+    widthMin: 280,
+    wraps: true,
     value: ({ id }) => id,
     cell: ({ id, queryType }) =>
       queryType === 'PERSISTENT' ? <Link href={queryPath(id)}>{visible(id)}</Link> : visible(id),

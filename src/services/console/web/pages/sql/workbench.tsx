@@ -1,6 +1,5 @@
 /** The editor and its results. */
 import { Play, Square } from 'lucide-react'
-import { useState } from 'react'
 import type { SqlRunInput } from '../../../api/sql.ts'
 import { sessionStore, useApi } from '../../lib/api.ts'
 import { visible } from '../../lib/format.ts'
@@ -11,28 +10,49 @@ import { Editor } from '../../ui/editor.tsx'
 import { Card } from '../../ui/layout.tsx'
 import { Notice } from '../../ui/states.tsx'
 import { Rows, Sections } from './results.tsx'
-import { useRun } from './use-run.ts'
+import { acceptRepeats, startRun, stopRun, useRun } from './runs.ts'
+
+interface Draft extends Pick<SqlRunInput, 'sql' | 'from'> {
+  readonly user: string | null
+}
 
 /** It outlasts a visit to another page. It may hold a password, so it is only in memory, and only for its user. */
-const draft = createStore<{ readonly user: string | null; readonly sql: string } | null>(null)
+const draft = createStore<Draft | null>(null)
+
+function confirm(title: string, reason: string, statements: readonly string[], proceed: () => void): void {
+  const onSubmit = async (): Promise<string> => {
+    proceed()
+    return 'Sent the statements'
+  }
+  openDialog(
+    <ConfirmDialog key={title} title={title} submitLabel="Run anyway" onSubmit={onSubmit}>
+      {reason} <code>{visible(statements.join(' ').replace(/\s+/g, ' '))}</code>
+    </ConfirmDialog>,
+  )
+}
+
+function start(input: SqlRunInput): void {
+  startRun(input, {
+    onDestructive: (statements) =>
+      confirm('Drop, terminate or skip?', 'This cannot be undone:', statements, () =>
+        start({ ...input, isConfirmed: true }),
+      ),
+    onRepeats: (statements) =>
+      confirm('Run it again?', 'An earlier run may have executed this already:', statements, () => {
+        acceptRepeats(statements)
+        start(input)
+      }),
+  })
+}
 
 export function Workbench() {
-  const [user, kept] = [sessionStore.useValue()?.user ?? null, draft.useValue()]
-  const sql = kept?.user === user ? kept.sql : 'SHOW STREAMS;'
-  const [from, setFrom] = useState<SqlRunInput['from']>('earliest')
+  const user = sessionStore.useValue()?.user ?? null
+  const kept = draft.useValue()
+  const own: Draft = kept?.user === user ? kept : { user, sql: 'SHOW STREAMS;', from: 'earliest' }
+  const { sql, from } = own
   const overview = useApi('sql', {}, { refreshMs: false })
-  const { run, start, stop } = useRun((statements, input) => {
-    const onSubmit = (): Promise<string> => {
-      void start({ ...input, isConfirmed: true })
-      return Promise.resolve('Sent the statements')
-    }
-    openDialog(
-      <ConfirmDialog title="Drop, terminate or skip?" submitLabel="Run anyway" onSubmit={onSubmit}>
-        This cannot be undone: <code>{visible(statements.join(' ').replace(/\s+/g, ' '))}</code>
-      </ConfirmDialog>,
-    )
-  })
-  const onRun = (): void => void start({ sql, from, isConfirmed: false })
+  const run = useRun()
+  const onRun = (): void => start({ sql, from, isConfirmed: false })
   const isRunning = run !== null && run.outcome === null
   return (
     <>
@@ -42,7 +62,7 @@ export function Workbench() {
           language="sql"
           value={sql}
           sql={{ vocabulary: overview.data, onRun }}
-          onChange={(text) => draft.set({ user, sql: text })}
+          onChange={(text) => draft.set({ ...own, sql: text })}
         />
       </section>
       <div className="sql-controls">
@@ -54,12 +74,12 @@ export function Workbench() {
           title="Ctrl-Enter"
           onClick={onRun}
         />
-        <Button label="Stop" icon={Square} disabled={!isRunning} onClick={stop} />
+        <Button label="Stop" icon={Square} disabled={!isRunning} onClick={stopRun} />
         <label className="checkbox">
           <input
             type="checkbox"
             checked={from === 'earliest'}
-            onChange={({ target }) => setFrom(target.checked ? 'earliest' : 'latest')}
+            onChange={({ target }) => draft.set({ ...own, from: target.checked ? 'earliest' : 'latest' })}
           />
           Start queries at the oldest record
         </label>
@@ -69,7 +89,7 @@ export function Workbench() {
       </div>
       {run?.error && (
         <Card>
-          <Notice tone="bad">{visible(run.error)}</Notice>
+          <Notice tone={run.isUnknown ? 'warning' : 'bad'}>{visible(run.error)}</Notice>
         </Card>
       )}
       {run?.results.map((result) =>
