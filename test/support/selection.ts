@@ -73,6 +73,7 @@ const SLOW_TESTS: Record<string, SlowTest> = {
     subjects: [CONSOLE, 'docs/start/pipeline-tutorial.md'],
     servers: ['chromium', 'connector-servers'],
   },
+  'integration/console/connector-forms': { subjects: [CONSOLE], servers: ['chromium', 'connector-servers'] },
   'integration/console/kafka': { subjects: [CONSOLE], servers: ['chromium', 'maven'] },
   'integration/console/*': { subjects: [CONSOLE], servers: ['chromium'] },
   'integration/docker/compose-files': {

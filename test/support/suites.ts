@@ -16,6 +16,7 @@ const NIGHTLY_TESTS = [
   'test/integration/capture/upgrade.nightly.test.ts',
   'test/integration/connectors/cdc-mysql.test.ts',
   'test/integration/connectors/upgrade.nightly.test.ts',
+  'test/integration/console/connector-forms.nightly.test.ts',
   'test/integration/docker/compose-page.test.ts',
   'test/integration/docker/drop-in.test.ts',
   'test/integration/iceberg/spark.nightly.test.ts',
