@@ -53,7 +53,11 @@ it('S3Sink', OPTIONS, async () => {
   const s3 = await started(startS3())
   await forms.check({
     plugin: 'S3Sink',
-    fields: { ...s3.config, 'flush.size': '1' },
+    fields: {
+      ...s3.config,
+      'format.class': 'JsonFormat',
+      'flush.size': '1',
+    },
     delivered: async () => (await Promise.all((await s3.list('topics/')).map(s3.read))).join(),
   })
 })

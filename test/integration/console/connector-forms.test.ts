@@ -6,7 +6,14 @@ import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { BUILT_IN_CONNECTORS } from '../../../src/services/connect/connectors/built-in.ts'
 import { PASSWORD, startPostgres } from '../connectors/servers.ts'
-import { captureFields, createItems, eventually, type FormCase, startForms } from './connector-forms.ts'
+import {
+  captureFields,
+  createItems,
+  eventually,
+  type FormCase,
+  itemRecord,
+  startForms,
+} from './connector-forms.ts'
 
 const OPTIONS = { timeout: 120_000 }
 const NIGHTLY = ['MySql', 'MariaDb', 'ElasticsearchSink', 'S3Sink']
@@ -116,6 +123,25 @@ it('has a case for each built-in connector', () => {
 })
 
 it.each(Object.keys(CASES))('%s', OPTIONS, (plugin) => forms.check({ plugin, ...CASES[plugin]() }))
+
+it('skips a row that the database refuses, and writes the rest of its batch', OPTIONS, async () => {
+  await postgres.sql("CREATE TABLE checked (item TEXT CHECK (item <> 'refused'))")
+  await forms.client.admin.createTopics([{ name: 'checked', partitions: 1 }])
+  await forms.client.producer().send('checked', ['a', 'refused', 'b', 'c'].map(itemRecord))
+  await forms.worker.create('checked', {
+    'connector.class': 'JdbcSink',
+    topics: 'checked',
+    ...postgres.config,
+  })
+  await forms.visit.goTo('/connectors/checked')
+  await forms.visit.click('Skip offset 1 of checked-0')
+  await forms.visit.submit('Skip', 'Skipping offset 1')
+  await eventually(async () => (await postgres.sql('SELECT item FROM checked ORDER BY 1')).flat()).toEqual([
+    'a',
+    'b',
+    'c',
+  ])
+})
 
 it('reports a wrong password under its own field', OPTIONS, async () => {
   await forms.open('refused', 'Postgres', postgresFields('refused', 'wrong'))

@@ -22,9 +22,11 @@ export interface FormCase {
 
 export const eventually = (read) => expect.poll(read, { timeout: 60_000, interval: 100 })
 
-const TEAPOT = JSON.stringify({
-  schema: { type: 'struct', fields: [{ field: 'item', type: 'string' }] },
-  payload: { item: 'teapot' },
+export const itemRecord = (item: string) => ({
+  value: JSON.stringify({
+    schema: { type: 'struct', fields: [{ field: 'item', type: 'string' }] },
+    payload: { item },
+  }),
 })
 
 export async function startForms(workerConfigs = {}) {
@@ -59,7 +61,7 @@ export async function startForms(workerConfigs = {}) {
     const isSink = plugin.endsWith('Sink')
     if (isSink) {
       await client.admin.createTopics([{ name: plugin, partitions: 1 }])
-      await producer.send(plugin, { value: TEAPOT })
+      await producer.send(plugin, itemRecord('teapot'))
     }
     await open(plugin, plugin, { ...(isSink && { topics: plugin }), ...fields })
     if (isSink) await visit.see('Converters that fit')
@@ -75,7 +77,7 @@ export async function startForms(workerConfigs = {}) {
         .first()
         .waitFor({ timeout: 60_000 })
     }
-    await producer.send(plugin, [{ value: 'not JSON' }, { value: TEAPOT.replace('teapot', 'saucer') }])
+    await producer.send(plugin, [{ value: 'not JSON' }, itemRecord('saucer')])
     await visit.page
       .getByRole('alert')
       .getByText(`The record at offset 1 of ${plugin}-0 failed`)
