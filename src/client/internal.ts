@@ -52,6 +52,7 @@ export {
   type ConfigEntry,
   changeConfigs,
   type DescribedResource,
+  describeConfigs,
   fetchConfigs,
   type ResourceKind,
   replaceConfigs,

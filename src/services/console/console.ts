@@ -22,6 +22,7 @@ import { ScanSlots } from './records/scan-slots.ts'
 import { addAdministrationRoutes } from './routes/administration.ts'
 import { addBackupRoutes } from './routes/backups.ts'
 import { addClusterRoutes } from './routes/cluster.ts'
+import { addConfigRoutes } from './routes/configs.ts'
 import { addConnectRoutes } from './routes/connect.ts'
 import { addDeadLetterRoutes } from './routes/dead-letters.ts'
 import { addDenialsRoute } from './routes/denials.ts'
@@ -36,6 +37,7 @@ import { addSchemaRoutes } from './routes/schemas.ts'
 import { addSqlRoutes } from './routes/sql.ts'
 import { addTopicSchemaRoutes } from './routes/topic-schemas.ts'
 import { addTopicRoutes } from './routes/topics.ts'
+import { addTransactionRoutes } from './routes/transactions.ts'
 import { addTroubleRoute } from './routes/trouble.ts'
 import { addUsageRoutes } from './routes/usage.ts'
 import { SessionStore } from './sessions/session-store.ts'
@@ -66,6 +68,7 @@ function addRoutes(
   ])
   addTroubleRoute(router, { registry, connectors, sql: sql?.asConsole ?? null, hint })
   addDenialsRoute(router)
+  addConfigRoutes(asUser)
   addTopicRoutes(asUser, masks)
   addRecordRoutes(asUser, scans, guard)
   addImportRoutes(asUser)
@@ -73,6 +76,7 @@ function addRoutes(
   addDeadLetterRoutes(asUser, scans, guard)
   addGroupRoutes(asUser, scans)
   addAdministrationRoutes(asUser)
+  addTransactionRoutes(asUser)
   addUsageRoutes(asUser, prices)
   addBackupRoutes(asUser)
 

@@ -1,7 +1,7 @@
 /** The states of connectors and tasks and the topics they use, in the records of Kafka Connect's status topic. */
 import type { VerificationReport } from '../../../admin-tools/connector-verification.ts'
 import type { StateRecord } from '../../common/fenced-writer.ts'
-import { taskKey } from './config-state.ts'
+import { type HaltedRecord, taskKey } from './config-state.ts'
 
 export type State = 'UNASSIGNED' | 'RUNNING' | 'PAUSED' | 'STOPPED' | 'FAILED' | 'RESTARTING'
 
@@ -14,6 +14,8 @@ export interface Problem {
   /** A partition, a table, or what the task is waiting for. */
   readonly subject: string
   readonly message: string
+  /** Only if a sink has halted by a record's own fault. That record can be skipped. */
+  readonly record?: HaltedRecord
 }
 
 /** What a task has done since it started. */

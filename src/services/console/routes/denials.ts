@@ -1,4 +1,5 @@
 /** Why the user may not do something, so that a page can disable its button. It enforces nothing, and omits what it cannot know. */
+import { mayAbort } from '../../../admin-tools/transactions.ts'
 import { describeClassicGroups } from '../../../client/internal.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import { allows, CLUSTER, fetchOperations, forbidden, type Operation } from '../../common/security/rights.ts'
@@ -51,8 +52,9 @@ async function clusterDenials(session: Session, router: Router): Promise<Denials
  * DELETE on the cluster allows deleting any topic. A broker reports only the DESCRIBE that it implies, which allows reading the ACLs.
  * If none of them names the user, the right comes from elsewhere, and may include DELETE.
  */
-async function mayDeleteAnyTopic({ client, user }: Session, onCluster: number): Promise<boolean> {
-  if (!allows(onCluster, 'DESCRIBE')) return false
+async function mayDeleteAnyTopic(session: Session): Promise<boolean> {
+  const { client, user } = session
+  if (!allows(await fetchBits(session, CLUSTER), 'DESCRIBE')) return false
   const acls = (await client.admin.describeAcls({ resourceType: 'cluster' }).catch(orNull)) ?? []
   const own = acls.filter(
     ({ principal }) => [`User:${user}`, 'User:*'].includes(principal) || !principal.startsWith('User:'),
@@ -61,9 +63,9 @@ async function mayDeleteAnyTopic({ client, user }: Session, onCluster: number): 
 }
 
 async function topicDenials(session: Session, name: string): Promise<Denials> {
-  const [bits, onCluster] = await Promise.all([fetchBits(session, name), fetchBits(session, CLUSTER)])
+  const bits = await fetchBits(session, name)
   const unless = (operation: Operation): string | undefined => denialOf(bits, operation, `topic ${name}`)
-  const mayDeleteAny = unless('DELETE') !== undefined && (await mayDeleteAnyTopic(session, onCluster))
+  const mayDeleteAny = unless('DELETE') !== undefined && (await mayDeleteAnyTopic(session))
   return {
     'topic:read': unless('READ'),
     'topic:write': unless('WRITE'),
@@ -79,6 +81,7 @@ async function groupDenials({ cluster }: Session, name: string): Promise<Denials
   const bits = group?.authorizedOperations ?? OMITTED
   return {
     'group:reset': denialOf(bits, 'READ', `group ${name}`),
+    'group:configure': denialOf(bits, 'ALTER_CONFIGS', `group ${name}`),
     'group:delete': denialOf(bits, 'DELETE', `group ${name}`),
   }
 }
@@ -88,6 +91,11 @@ export function addDenialsRoute(router: Router): void {
     cluster: (session) => clusterDenials(session, router),
     topic: topicDenials,
     group: groupDenials,
+    transaction: async ({ cluster }, name) => ({
+      'transaction:abort': (await mayAbort(cluster, name))
+        ? undefined
+        : forbidden('do this', `WRITE on transactional id ${name}`).message,
+    }),
     subject: async ({ rights }, name) => ({
       'subject:change': await refusalOf(() => rights.requireOnSubjects('write', [name])),
     }),
