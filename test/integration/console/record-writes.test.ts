@@ -1,10 +1,13 @@
 /** Imports and dead letters write each record once. In Chromium, on a node with ACLs. */
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
+import { once } from 'node:events'
+import { createServer, request } from 'node:http'
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { rangesOf, readRanges } from '../../../src/admin-tools/records/range-reader.ts'
 import { Client } from '../../../src/client/index.ts'
 import { failureHeaders } from '../../../src/common/dead-letter-headers.ts'
 import { startCluster } from '../../../src/embedded/testing.ts'
 import { startConsole } from '../../../src/services/console/console.ts'
+import { freePort } from '../../cluster/support/free-port.ts'
 import { serviceContext } from '../../services/support.ts'
 import { launchBrowser, Visit } from './browser.ts'
 
@@ -157,6 +160,57 @@ describe('an import', OPTIONS, () => {
     )
     await visit.submit('Import', /Imported 5,001 records.*5001-5003/)
     expect(await valuesIn('forgotten')).toEqual(numbers(5_004))
+  })
+
+  it('does not repeat a batch that the browser has sent again to another console', async () => {
+    await create('balanced')
+    const other = await startConsole(serviceContext(cluster))
+    onTestFinished(() => other.close())
+    // The first console fails after it has written a batch. Chromium silently repeats a request whose connection breaks.
+    let backend = service.url
+    const balancer = createServer((incoming, outgoing) => {
+      const { url, method, headers, socket } = incoming
+      const forwarded = request(backend + url, { method, headers }, (response) => {
+        if (backend === service.url && url.endsWith('/records/import')) {
+          backend = other.url
+          socket.destroy()
+        } else response.pipe(outgoing.writeHead(response.statusCode, response.headers))
+      })
+      incoming.pipe(forwarded.on('error', () => socket.destroy()))
+    })
+    const port = await freePort()
+    await once(balancer.listen(port, '127.0.0.1'), 'listening')
+    onTestFinished(() => balancer.close().closeAllConnections())
+
+    await using user = await Visit.open(browser, `http://127.0.0.1:${port}`, 'admin')
+    await openImport(user, 'balanced', linesOf(3))
+    await user.click('Import')
+    await user.logIn('admin', 'admin')
+    await user.heading('balanced').waitFor()
+
+    await openImport(user, 'balanced', linesOf(4))
+    await user.click('Import')
+    await user.see('they are not sent again: 1-3.')
+    await user.submit('Import', /Imported 1 record.*1-3/)
+    expect(await valuesIn('balanced')).toEqual(numbers(4))
+  })
+
+  it('writes a batch that the console has refused, once the cause is gone', async () => {
+    await create('denied')
+    const acl = {
+      principal: 'User:writer',
+      operation: 'WRITE',
+      resourceType: 'topic',
+      resourceName: 'denied',
+    }
+    await openImport(writer, 'denied', linesOf(3))
+    await client.admin.createAcls([{ ...acl, permission: 'deny' }])
+    await writer.click('Import')
+    await writer.see(/not authorized.* Nothing was imported/)
+
+    await client.admin.deleteAcls([{ ...acl, permission: 'deny' }])
+    await writer.submit('Import', 'Imported 3 records')
+    expect(await valuesIn('denied')).toEqual(numbers(3))
   })
 })
 

@@ -45,6 +45,12 @@ interface ImportOptions {
   readonly onStatus: (text: string) => void
 }
 
+/**
+ * The error codes with which a session refuses a batch before it writes. Any other failure may follow the write: it comes from a proxy,
+ * or the browser has silently repeated the request after a broken connection, and has reached a console that does not know the session.
+ */
+const REFUSALS: ReadonlySet<number> = new Set([400, 403, 404, 409, 413, 429])
+
 const keyOf = ({ name }: ImportTopic): string => `import ${CLUSTER_PATH}/${name}`
 
 export function unfinishedImport(topic: ImportTopic): ImportProgress | null {
@@ -175,8 +181,7 @@ export class ImportRun {
 
       const result = await this.#post<ImportResult>('records/import', { id, sequence, lines }).catch(
         (error: unknown) => {
-          // Any other status may come from a proxy, after the console has written the batch.
-          if (!(error instanceof ApiError && error.status >= 400 && error.status < 500)) throw error
+          if (!(error instanceof ApiError && REFUSALS.has(error.errorCode))) throw error
           return { unsent: lines.map(({ number }) => number), unconfirmed: [], error: error.message }
         },
       )
