@@ -129,6 +129,20 @@ describe('an import', OPTIONS, () => {
     expect(await valuesIn('reloaded')).toEqual(numbers(10_005))
   })
 
+  it("continues to keep each record's partition after a reload", async () => {
+    await client.admin.createTopics([{ name: 'placed', partitions: 3 }])
+    const lines = numbers(10_020).map((value) => JSON.stringify({ key: value, value, partition: 2 }))
+    await loseSecondResponse(visit)
+    await openImport(visit, 'placed', lines)
+    await visit.dialog.getByLabel("Keep each record's partition").check()
+    await visit.click('Import')
+    await visit.see('5,000 lines without a response')
+
+    await openImport(visit, 'placed', lines)
+    await visit.submit('Import', 'Imported 10,020 records')
+    expect(new Set((await recordsIn('placed')).map(({ partition }) => partition))).toEqual(new Set([2]))
+  })
+
   it('names the line that only the broker refuses, and writes only that one from the repaired file', async () => {
     // Without DESCRIBE_CONFIGS, the check does not know that the topic is compacted.
     await create('refusing', { 'cleanup.policy': 'compact' })

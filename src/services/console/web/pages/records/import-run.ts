@@ -22,6 +22,7 @@ export interface ImportTopic {
 export interface ImportProgress {
   readonly topicId: string
   readonly fileName: string
+  readonly keepPartition: boolean
   readonly nextLine: number
   readonly unsent: readonly number[]
   readonly unconfirmed: readonly number[]
@@ -91,10 +92,10 @@ export class ImportRun {
   #stored: string | null
 
   constructor(options: ImportOptions) {
-    const { topic, file, startsOver } = options
+    const { topic, file, keepPartition, startsOver } = options
     this.#options = options
     this.#stored = localStorage.getItem(keyOf(topic))
-    this.#progress = (startsOver ? null : unfinishedImport(topic)) ?? {
+    const progress = (startsOver ? null : unfinishedImport(topic)) ?? {
       topicId: topic.topicId,
       fileName: file.name,
       nextLine: 1,
@@ -104,6 +105,7 @@ export class ImportRun {
       writtenCount: 0,
       checksum: 0,
     }
+    this.#progress = { ...progress, keepPartition }
   }
 
   /** Resolves to the message of its success. */

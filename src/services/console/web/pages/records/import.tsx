@@ -11,6 +11,8 @@ import { onRecordsWritten } from './use-scan.ts'
 export function ImportDialog({ topic }: { readonly topic: ImportTopic }) {
   const [status, setStatus] = useState('')
   const [unfinished, setUnfinished] = useState(() => unfinishedImport(topic))
+  // Otherwise the rest of an unfinished import would go to other partitions than its first lines.
+  const [keptPartition] = useState(unfinished?.keepPartition ?? false)
   const isOpen = useRef(true)
   useEffect(() => {
     isOpen.current = true
@@ -49,7 +51,7 @@ export function ImportDialog({ topic }: { readonly topic: ImportTopic }) {
           </>
         }
       />
-      <Checkbox label="Keep each record's partition" name="keepPartition" />
+      <Checkbox label="Keep each record's partition" name="keepPartition" defaultChecked={keptPartition} />
       {unfinished && (
         <>
           <Notice tone="info" title={`The import of ${visible(unfinished.fileName)} is unfinished`}>
