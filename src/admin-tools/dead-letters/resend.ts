@@ -139,7 +139,7 @@ export function resend(
 /** Sends `edit` to a letter's source in place of the letter's own contents, and marks the letter as sent. */
 export async function resendEdited(
   client: Client,
-  request: Pick<ResendRequest, 'topic' | 'signal' | 'checkTarget'>,
+  request: Pick<ResendRequest, 'topic' | 'topicId' | 'signal' | 'checkTarget'>,
   letter: Position,
   edit: Contents,
 ): Promise<void> {

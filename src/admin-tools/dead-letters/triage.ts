@@ -2,7 +2,7 @@
 
 import { type Client, ClientError, type ConsumerRecord, type ResourceConfigs } from '../../client/index.ts'
 import { originalHeaders } from '../../common/dead-letter-headers.ts'
-import type { OffsetRange } from '../records/range-reader.ts'
+import { type OffsetRange, selectPartitions } from '../records/range-reader.ts'
 import { Refusal } from '../refusal.ts'
 import { serviceOfTopic } from '../service-state.ts'
 import { digestOf } from './digest.ts'
@@ -18,6 +18,8 @@ export type Contents = Pick<ConsumerRecord, 'key' | 'value' | 'headers'>
 
 export interface ResendRequest {
   readonly topic: string
+  /** In a later topic of the same name, `positions` and `ends` would name other letters. */
+  readonly topicId?: string | undefined
   /** The default is each letter's source. */
   readonly to?: string | undefined
   /** The default is every letter that has not been sent. */
@@ -85,6 +87,11 @@ function selectedRanges(letters: LetterTopic, { positions, ends }: ResendRequest
   })
 }
 
+async function checkTopicId({ admin }: Client, { topic, topicId }: ResendRequest): Promise<void> {
+  if (topicId === undefined || (await selectPartitions(admin, topic)).topicId === topicId) return
+  throw new Refusal(`Topic ${topic} was deleted and created again, so it has other letters.`, 'conflict')
+}
+
 async function fetchIsCompacted({ admin }: Client, name: string): Promise<boolean> {
   try {
     const [{ configs }] = (await admin.describeConfigs([{ type: 'topic', name }])) as [ResourceConfigs]
@@ -132,6 +139,7 @@ export class Triage {
 
     if (identities.size > 0) await triage.#findReturned(client, letters, identities)
     await triage.catchUp()
+    await checkTopicId(client, request)
     return triage
   }
 

@@ -296,6 +296,37 @@ describe('dead letters', OPTIONS, () => {
     }).toEqual({ source: ['fixed', 'other'], letters: ['broken', 'other'], headers: ['trace'] })
   })
 
+  it('are not mistaken for those of a topic that is created again', async () => {
+    const topic = await lettersOf('refunds', ['broken'])
+    const createAgain = async (value: string) => {
+      await client.admin.deleteTopics([topic, 'refunds'])
+      await lettersOf('refunds', [value])
+    }
+    const refusal = `Topic ${topic} was deleted and created again, so it has other letters.`
+    await visit.goTo(`/topics/${topic}?record=0-0`)
+    await visit.click('Edit and resend')
+    await visit.fill({ Value: 'fixed' })
+    await createAgain('second')
+    await visit.click('Send')
+    await visit.see(refusal)
+
+    await visit.goTo(`/topics/${topic}?record=0-0`)
+    await visit.click('Send back to refunds')
+    await visit.see('1 dead letter to topic refunds')
+    await createAgain('third')
+    await visit.click('Send 1 letter')
+    await visit.see(refusal)
+
+    // The drawer stays open, and its record is cached.
+    await visit.goTo(`/topics/${topic}?record=0-0`)
+    await visit.dialog.getByText('third').waitFor()
+    await createAgain('fourth')
+    await visit.rows('Records').getByText('fourth').waitFor()
+    await visit.click('Edit and resend')
+    await visit.submit('Send', 'Sent the edited record to refunds')
+    expect(await valuesIn('refunds')).toEqual(['fourth'])
+  })
+
   it('show their value on a phone', async () => {
     const value = '{"order":131337,"total":null}'
     await visit.page.setViewportSize({ width: 380, height: 800 })

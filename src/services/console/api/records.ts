@@ -138,9 +138,11 @@ export type ContentsInput = s.InferFields<typeof contentsInput>
 export const recordInput = { topic: name, partition: s.optional(partition), ...contentsInput }
 export type RecordInput = s.InferFields<typeof recordInput>
 
+const topicId = s.described('If the topic has another, the response is 409.', s.optional(s.string))
+
 export const importInput = {
   topic: name,
-  topicId: s.described('If the topic has another, the response is 409.', s.optional(s.string)),
+  topicId,
   keepPartition: s.flag,
   lines: s.array(s.object({ number: s.natural, text }), IMPORT_LINES_MAX),
 }
@@ -149,13 +151,14 @@ export const importInput = {
 export const importResult = s.object({ unsent: integers, unconfirmed: integers, error: stringOrNull })
 export type ImportResult = s.Infer<typeof importResult>
 
-export const editedLetterInput = { topic: name, letter: recordPosition, ...contentsInput }
+export const editedLetterInput = { topic: name, topicId, letter: recordPosition, ...contentsInput }
 
 /** By partition, the ranges of offsets whose letters have been sent. `to` is exclusive. */
 export const sentLetters = s.array(s.object({ partition, from: s.natural, to: s.natural }))
 
 export const resendInput = {
   topic: name,
+  topicId,
   to: s.described("The default is each letter's source.", s.optional(name)),
   letters: s.described(
     'The default is every letter that has not been sent.',

@@ -26,7 +26,7 @@ export function addDeadLetterRoutes(
     { input, session }: Call<ResendInput>,
     work: (request: ResendRequest) => Promise<Result>,
   ): Promise<Result> {
-    const { topic, to, letters } = input
+    const { topic, topicId, to, letters } = input
     const positions = letters?.split(',').map((text) => {
       const [partition = 0, offset = 0] = text.split('-').map(Number)
       return { partition, offset }
@@ -38,7 +38,9 @@ export function addDeadLetterRoutes(
     }
 
     const slot = slots.take(session, false)
-    return work({ topic, to, positions, checkTarget, signal: session.ended }).finally(() => slot.close())
+    return work({ topic, topicId, to, positions, checkTarget, signal: session.ended }).finally(() =>
+      slot.close(),
+    )
   }
 
   add('dead-letters/sent', ({ admin, input }) =>

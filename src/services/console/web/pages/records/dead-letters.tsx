@@ -10,6 +10,7 @@ import { Loaded, Notice } from '../../ui/states.tsx'
 
 interface SendBackProps {
   readonly topic: string
+  readonly topicId: string
   /** The default is every letter of the topic, also those that the page does not show. */
   readonly records?: readonly RecordPosition[] | undefined
 }
@@ -20,7 +21,7 @@ function submitLabelOf(plan: { readonly count: number; readonly sendCount: numbe
   return plan.sendCount === 0 ? 'Mark as sent' : `Send ${countOf(plan.sendCount, 'letter')}`
 }
 
-export function SendBackDialog({ topic, records }: SendBackProps) {
+export function SendBackDialog({ topic, topicId, records }: SendBackProps) {
   const [to, setTo] = useState('')
   const topics = useApi('topics', {}, { refreshMs: false }).data ?? []
   const others = topics.flatMap(({ name, isInternal, service }) =>
@@ -28,6 +29,7 @@ export function SendBackDialog({ topic, records }: SendBackProps) {
   )
   const input = {
     topic,
+    topicId,
     to: to || undefined,
     letters: records?.map(({ partition, offset }) => `${partition}-${offset}`).join(),
   }

@@ -71,7 +71,13 @@ export function letterColumn({ isSent, chosen, choose }: LetterList): Column<Rec
   return { title: 'Send', width: 76, cell }
 }
 
-export function LetterBar({ topic, list }: { readonly topic: string; readonly list: LetterList }) {
+interface LetterBarProps {
+  readonly topic: string
+  readonly topicId: string
+  readonly list: LetterList
+}
+
+export function LetterBar({ topic, topicId, list }: LetterBarProps) {
   const { letters, unsent, chosen, choose, problem } = list
   if (letters.length === 0) return null
   if (problem !== null)
@@ -98,9 +104,13 @@ export function LetterBar({ topic, list }: { readonly topic: string; readonly li
         {...action}
         label={`Send ${countOf(chosen.length, 'chosen letter')}`}
         disabled={chosen.length === 0}
-        dialog={<SendBackDialog topic={topic} records={chosen} />}
+        dialog={<SendBackDialog topic={topic} topicId={topicId} records={chosen} />}
       />
-      <Action {...action} label="Send all of the topic" dialog={<SendBackDialog topic={topic} />} />
+      <Action
+        {...action}
+        label="Send all of the topic"
+        dialog={<SendBackDialog topic={topic} topicId={topicId} />}
+      />
     </div>
   )
 }

@@ -209,15 +209,16 @@ function ProduceForm({ topic, start }: { readonly topic: TopicView; readonly sta
 
 interface LetterFormProps {
   readonly topic: string
+  readonly topicId: string
   readonly letter: RecordPosition
   readonly source: string
   readonly start: Start
 }
 
-function LetterForm({ topic, letter, source, start }: LetterFormProps) {
+function LetterForm({ topic, topicId, letter, source, start }: LetterFormProps) {
   const [contents, fields] = useContents(source, start)
   const send = async (): Promise<string> => {
-    const { warnings } = await command('dead-letters/replace', { topic, letter, ...contents })
+    const { warnings } = await command('dead-letters/replace', { topic, topicId, letter, ...contents })
     navigate(urlWith({ record: '' }), { replace: true })
     return [`Sent the edited record to ${source}`, ...warnings].join('. Warning: ')
   }
@@ -268,7 +269,8 @@ export function ResendDialog({
     { topic: topic.name, partition, offset, readable: true },
     { refreshMs: false },
   )
-  const record = lastKnown(query)
+  // A cached record may be that of an earlier topic of this name.
+  const record = query.isFetchedAfterMount ? lastKnown(query) : undefined
   if (record === undefined)
     return (
       <Dialog title={`Produce to ${topic.name}`}>
@@ -282,6 +284,7 @@ export function ResendDialog({
   return (
     <LetterForm
       topic={topic.name}
+      topicId={topic.topicId}
       letter={{ partition, offset }}
       source={sourceTopic}
       start={{ ...start, headers: headers.filter(({ isFailure }) => !isFailure) }}

@@ -40,7 +40,7 @@ function Actions({ topic, record }: { readonly topic: TopicDetails; readonly rec
           icon={Undo2}
           needs="topic:write"
           on={sourceTopic}
-          dialog={<SendBackDialog topic={topic.name} records={[record]} />}
+          dialog={<SendBackDialog topic={topic.name} topicId={topic.topicId} records={[record]} />}
         />
       )}
       {!record.isMasked && (

@@ -164,7 +164,7 @@ export function Records({ topic }: { readonly topic: TopicDetails }) {
       <ScanForm topic={topic} input={input} onRepeat={scan.restart} />
       <FieldChooser choice={choice} />
       <StatusBar scan={scan} input={input} topic={topic} />
-      <LetterBar topic={topic.name} list={letters} />
+      <LetterBar topic={topic.name} topicId={topic.topicId} list={letters} />
       <Warnings scan={scan} />
       <Table
         label="Records"
