@@ -201,6 +201,18 @@ describe('the live view', OPTIONS, () => {
     await eventually(values).toEqual(['Binary 62', 'Binary 61'])
   })
 
+  it('shows only the chosen partition, and keeps its place in the others', async () => {
+    await create('chosen', { partitions: 2 })
+    await send('chosen', ['old'], 0)
+    await visit.goTo('/topics/chosen?from=live&partition=1')
+    await visit.page.locator('.badge', { hasText: 'Live' }).waitFor()
+    await send('chosen', ['a'], 0)
+    await send('chosen', ['b'], 1)
+    await eventually(values).toEqual(['b'])
+    await visit.fill({ Partition: '0' })
+    await eventually(values).toEqual(['a'])
+  })
+
   it('counts the records that were deleted during a pause', async () => {
     await create('trimmed')
     await openLive('trimmed')
