@@ -1,10 +1,13 @@
 /** Imports and dead letters write each record once. In Chromium, on a node with ACLs. */
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
+import { once } from 'node:events'
+import { createServer, request } from 'node:http'
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { rangesOf, readRanges } from '../../../src/admin-tools/records/range-reader.ts'
 import { Client } from '../../../src/client/index.ts'
 import { failureHeaders } from '../../../src/common/dead-letter-headers.ts'
 import { startCluster } from '../../../src/embedded/testing.ts'
 import { startConsole } from '../../../src/services/console/console.ts'
+import { freePort } from '../../cluster/support/free-port.ts'
 import { serviceContext } from '../../services/support.ts'
 import { launchBrowser, Visit } from './browser.ts'
 
@@ -126,6 +129,20 @@ describe('an import', OPTIONS, () => {
     expect(await valuesIn('reloaded')).toEqual(numbers(10_005))
   })
 
+  it("continues to keep each record's partition after a reload", async () => {
+    await client.admin.createTopics([{ name: 'placed', partitions: 3 }])
+    const lines = numbers(10_020).map((value) => JSON.stringify({ key: value, value, partition: 2 }))
+    await loseSecondResponse(visit)
+    await openImport(visit, 'placed', lines)
+    await visit.dialog.getByLabel("Keep each record's partition").check()
+    await visit.click('Import')
+    await visit.see('5,000 lines without a response')
+
+    await openImport(visit, 'placed', lines)
+    await visit.submit('Import', 'Imported 10,020 records')
+    expect(new Set((await recordsIn('placed')).map(({ partition }) => partition))).toEqual(new Set([2]))
+  })
+
   it('names the line that only the broker refuses, and writes only that one from the repaired file', async () => {
     // Without DESCRIBE_CONFIGS, the check does not know that the topic is compacted.
     await create('refusing', { 'cleanup.policy': 'compact' })
@@ -157,6 +174,57 @@ describe('an import', OPTIONS, () => {
     )
     await visit.submit('Import', /Imported 5,001 records.*5001-5003/)
     expect(await valuesIn('forgotten')).toEqual(numbers(5_004))
+  })
+
+  it('does not repeat a batch that the browser has sent again to another console', async () => {
+    await create('balanced')
+    const other = await startConsole(serviceContext(cluster))
+    onTestFinished(() => other.close())
+    // The first console fails after it has written a batch. Chromium silently repeats a request whose connection breaks.
+    let backend = service.url
+    const balancer = createServer((incoming, outgoing) => {
+      const { url, method, headers, socket } = incoming
+      const forwarded = request(backend + url, { method, headers }, (response) => {
+        if (backend === service.url && url.endsWith('/records/import')) {
+          backend = other.url
+          socket.destroy()
+        } else response.pipe(outgoing.writeHead(response.statusCode, response.headers))
+      })
+      incoming.pipe(forwarded.on('error', () => socket.destroy()))
+    })
+    const port = await freePort()
+    await once(balancer.listen(port, '127.0.0.1'), 'listening')
+    onTestFinished(() => balancer.close().closeAllConnections())
+
+    await using user = await Visit.open(browser, `http://127.0.0.1:${port}`, 'admin')
+    await openImport(user, 'balanced', linesOf(3))
+    await user.click('Import')
+    await user.logIn('admin', 'admin')
+    await user.heading('balanced').waitFor()
+
+    await openImport(user, 'balanced', linesOf(4))
+    await user.click('Import')
+    await user.see('they are not sent again: 1-3.')
+    await user.submit('Import', /Imported 1 record.*1-3/)
+    expect(await valuesIn('balanced')).toEqual(numbers(4))
+  })
+
+  it('writes a batch that the console has refused, once the cause is gone', async () => {
+    await create('denied')
+    const acl = {
+      principal: 'User:writer',
+      operation: 'WRITE',
+      resourceType: 'topic',
+      resourceName: 'denied',
+    }
+    await openImport(writer, 'denied', linesOf(3))
+    await client.admin.createAcls([{ ...acl, permission: 'deny' }])
+    await writer.click('Import')
+    await writer.see(/not authorized.* Nothing was imported/)
+
+    await client.admin.deleteAcls([{ ...acl, permission: 'deny' }])
+    await writer.submit('Import', 'Imported 3 records')
+    expect(await valuesIn('denied')).toEqual(numbers(3))
   })
 })
 
@@ -226,6 +294,37 @@ describe('dead letters', OPTIONS, () => {
       letters: await valuesIn(topic),
       headers: edited.headers.map(({ key }) => key),
     }).toEqual({ source: ['fixed', 'other'], letters: ['broken', 'other'], headers: ['trace'] })
+  })
+
+  it('are not mistaken for those of a topic that is created again', async () => {
+    const topic = await lettersOf('refunds', ['broken'])
+    const createAgain = async (value: string) => {
+      await client.admin.deleteTopics([topic, 'refunds'])
+      await lettersOf('refunds', [value])
+    }
+    const refusal = `Topic ${topic} was deleted and created again, so it has other letters.`
+    await visit.goTo(`/topics/${topic}?record=0-0`)
+    await visit.click('Edit and resend')
+    await visit.fill({ Value: 'fixed' })
+    await createAgain('second')
+    await visit.click('Send')
+    await visit.see(refusal)
+
+    await visit.goTo(`/topics/${topic}?record=0-0`)
+    await visit.click('Send back to refunds')
+    await visit.see('1 dead letter to topic refunds')
+    await createAgain('third')
+    await visit.click('Send 1 letter')
+    await visit.see(refusal)
+
+    // The drawer stays open, and its record is cached.
+    await visit.goTo(`/topics/${topic}?record=0-0`)
+    await visit.dialog.getByText('third').waitFor()
+    await createAgain('fourth')
+    await visit.rows('Records').getByText('fourth').waitFor()
+    await visit.click('Edit and resend')
+    await visit.submit('Send', 'Sent the edited record to refunds')
+    expect(await valuesIn('refunds')).toEqual(['fourth'])
   })
 
   it('show their value on a phone', async () => {

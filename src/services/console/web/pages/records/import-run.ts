@@ -22,6 +22,7 @@ export interface ImportTopic {
 export interface ImportProgress {
   readonly topicId: string
   readonly fileName: string
+  readonly keepPartition: boolean
   readonly nextLine: number
   readonly unsent: readonly number[]
   readonly unconfirmed: readonly number[]
@@ -44,6 +45,12 @@ interface ImportOptions {
   readonly isCancelled: () => boolean
   readonly onStatus: (text: string) => void
 }
+
+/**
+ * The error codes with which a session refuses a batch before it writes. Any other failure may follow the write: it comes from a proxy,
+ * or the browser has silently repeated the request after a broken connection, and has reached a console that does not know the session.
+ */
+const REFUSALS: ReadonlySet<number> = new Set([400, 403, 404, 409, 413, 429])
 
 const keyOf = ({ name }: ImportTopic): string => `import ${CLUSTER_PATH}/${name}`
 
@@ -85,10 +92,10 @@ export class ImportRun {
   #stored: string | null
 
   constructor(options: ImportOptions) {
-    const { topic, file, startsOver } = options
+    const { topic, file, keepPartition, startsOver } = options
     this.#options = options
     this.#stored = localStorage.getItem(keyOf(topic))
-    this.#progress = (startsOver ? null : unfinishedImport(topic)) ?? {
+    const progress = (startsOver ? null : unfinishedImport(topic)) ?? {
       topicId: topic.topicId,
       fileName: file.name,
       nextLine: 1,
@@ -98,6 +105,7 @@ export class ImportRun {
       writtenCount: 0,
       checksum: 0,
     }
+    this.#progress = { ...progress, keepPartition }
   }
 
   /** Resolves to the message of its success. */
@@ -175,8 +183,7 @@ export class ImportRun {
 
       const result = await this.#post<ImportResult>('records/import', { id, sequence, lines }).catch(
         (error: unknown) => {
-          // Any other status may come from a proxy, after the console has written the batch.
-          if (!(error instanceof ApiError && error.status >= 400 && error.status < 500)) throw error
+          if (!(error instanceof ApiError && REFUSALS.has(error.errorCode))) throw error
           return { unsent: lines.map(({ number }) => number), unconfirmed: [], error: error.message }
         },
       )
