@@ -35,7 +35,7 @@ it('shows, resets and deletes a share group, and shows the tasks of a streams gr
   await visit.goTo('/groups/workers')
   await visit.see('Start offset')
   await eventually(() => visit.cells('Offsets')).toEqual([['jobs', '0', '1', '5', '3', expect.any(String)]])
-  expect(await visit.page.locator('.tabs a').allInnerTexts()).toEqual(['Lag', 'Members'])
+  expect(await visit.page.locator('.tabs a').allInnerTexts()).toEqual(['Lag', 'Members', 'Configs'])
   await visit.click('Reset offsets')
   await visit.see('stop its consumers first')
   await visit.see('also if it was accepted')
