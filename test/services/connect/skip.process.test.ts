@@ -59,3 +59,33 @@ it('skips only the records at which it has halted, until its offsets are reset',
   await worker.call('PUT /connectors/c/resume')
   await eventually(halts).toEqual([1, 1])
 })
+
+it('delivers a skipped record in a replay after its config has changed', { timeout: 90_000 }, async () => {
+  const directory = testDirectory()
+  await using cluster = await startCluster({ topics: ['t'], records: { t: ['1', 'bad {', '2'] } })
+  await using client = new Client({ bootstrap: cluster.bootstrap })
+  await using worker = await startWorker(cluster, { 'allowed.directories': directory })
+  const lines = (name: string) => () => readFileSync(join(directory, name), 'utf8').trim().split('\n')
+  const sink = { 'connector.class': 'FileStreamSink', topics: 't' }
+  const asJson = { ...sink, file: join(directory, 'json'), 'value.converter.schemas.enable': false }
+  const replay = async (config: object) => {
+    await worker.call('PUT /connectors/c/stop')
+    await eventually(async () => (await worker.status('c')).tasks).toEqual([])
+    await worker.create('c', config)
+    // As `sluice group reset-offsets` does, without the worker's knowledge.
+    const start = [{ topic: 't', partition: 0, offset: 0 }]
+    await eventually(() => client.admin.alterGroupOffsets('connect-c', start).then(() => true)).toBe(true)
+    await worker.call('PUT /connectors/c/resume')
+  }
+  await worker.create('c', asJson)
+  await worker.tasksAre('c', 'FAILED')
+  await worker.call('POST /connectors/c/skip', { records: [{ topic: 't', partition: 0, offset: 1 }] })
+  await eventually(lines('json')).toEqual(['1', '2'])
+
+  // A tool that applies the same config again changes nothing.
+  await replay(asJson)
+  await eventually(lines('json')).toEqual(['1', '2', '1', '2'])
+
+  await replay({ ...sink, file: join(directory, 'text'), 'value.converter': 'StringConverter' })
+  await eventually(lines('text')).toEqual(['1', 'bad {', '2'])
+})

@@ -1,5 +1,6 @@
 /** The operations on connectors behind the REST API. Those that take a `term` run on the leader. */
 
+import { isDeepStrictEqual } from 'node:util'
 import { sum } from '../../../admin-tools/partial-results.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import type { Properties } from '../api/index.ts'
@@ -131,7 +132,11 @@ export class Connectors {
         requireNoProblems({ problems: new Map([[conflict.key, conflict.message]]) })
 
       const state = isNew ? [configRecords.targetState(name, initialState ?? 'STARTED')] : []
-      return [...state, configRecords.connector(name, properties)]
+      // Another config may accept a skipped record. If it does not, the sink halts there again, which loses nothing.
+      const forgetsSkips =
+        configs.skips.has(name) && !isDeepStrictEqual(configs.connectors.get(name)?.properties, properties)
+      const skips = forgetsSkips ? [configRecords.skips(name, [])] : []
+      return [...state, ...skips, configRecords.connector(name, properties)]
     })
     const info = await this.info(isNew ? { ...this.get(name), tasks: [] } : this.get(name))
     return { isNew, info }
