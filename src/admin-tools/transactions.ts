@@ -1,7 +1,13 @@
 /** Aborts the transaction that an operator has seen, and never its producer's next one. */
-import type { ActiveProducer, TopicPartition, TransactionDescription } from '../client/index.ts'
+import {
+  type ActiveProducer,
+  ClientError,
+  type TopicPartition,
+  type TransactionDescription,
+} from '../client/index.ts'
 import { Admin, type Cluster, findHangingTransactions, partitionName } from '../client/internal.ts'
 import { errorCode } from '../protocol/errors.ts'
+import { describeTransactions } from '../protocol/messages/describe-transactions.ts'
 import { endTxn } from '../protocol/messages/end-txn.ts'
 import { describeAmount } from './impact/losses.ts'
 import { withCounter } from './impact/record-counter.ts'
@@ -68,6 +74,45 @@ export async function findUnlisted(
   )
   const open = new Set((await new Admin(cluster).describeProducers([...affected.values()])).map(keyOf))
   return found.filter((one) => open.has(keyOf(one)))
+}
+
+/** Stands for the ids that no ACL names, alone or after a prefix. It appears in the audit log if it is denied. */
+const OTHER_ID = '~any-other-id'
+
+/** No API reports this. Ids that match the same ACLs have the same rights, so it tries one id for each ACL, and one that matches none. */
+async function mayDescribeAllIds(cluster: Cluster): Promise<boolean> {
+  const acls = await new Admin(cluster)
+    .describeAcls({ resourceType: 'transactionalId' })
+    .catch((error: unknown) => {
+      if (error instanceof ClientError && error.code === 'SECURITY_DISABLED') return []
+      throw error
+    })
+  const named = acls.map(({ resourceName, patternType }) =>
+    patternType === 'prefixed' ? resourceName + OTHER_ID : resourceName,
+  )
+  // A broker checks the right before it looks for the coordinator.
+  const { transactionStates } = await cluster.request(null, describeTransactions, {
+    transactionalIds: [...new Set([OTHER_ID, ...named])],
+  })
+  return transactionStates.every((one) => one.errorCode !== errorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
+}
+
+/**
+ * Rejects unless no coordinator has the producer's transaction. A running one would lose its records in this partition, and its commit
+ * would still succeed.
+ */
+export async function requireHanging(cluster: Cluster, producer: ActiveProducer): Promise<void> {
+  const { topic, partition, producerId, startOffset } = producer
+  const subject = `The transaction at offset ${startOffset} of ${partitionName(producer)}`
+  if (!(await mayDescribeAllIds(cluster)))
+    throw new Refusal(
+      `${subject} may still be running. To abort it here, you need DESCRIBE on every transactional id`,
+      'conflict',
+    )
+
+  const unlisted = await findUnlisted(cluster, [{ topic, partition }])
+  if (!unlisted.some((one) => one.producerId === producerId && one.startOffset === startOffset))
+    throw new Refusal(`${subject} does not hang: it has a coordinator, or has ended`, 'conflict')
 }
 
 export interface PartitionAbort {

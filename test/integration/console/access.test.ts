@@ -155,6 +155,9 @@ it('lists a transaction that no coordinator knows, and aborts it', { timeout: 60
     connection.request(leader, produce, body, { versionMax: 11 }),
   )
 
+  await client.admin.createAcls([
+    { principal: 'User:operator', operation: 'DESCRIBE', resourceType: 'transactionalId', resourceName: '*' },
+  ])
   await visit.goTo('/transactions')
   await visit.click('Abort at offset 0 of blocked-0')
   expect(await visit.page.getByText('No open transactions').count()).toBe(0)

@@ -20,6 +20,7 @@ async function logIn(acls: string[], url = platform.urls.console) {
   }
   return {
     ...api,
+    name,
     run,
     denials: async (scope: string, name = 'orders') => (await api.get('denials', { scope, name })).body,
   }
@@ -226,5 +227,43 @@ describe('trying a record', () => {
     expect((await tryOn(api, 'empty')).summary).toBe(
       'No record was tried. This Connect worker cannot do that.',
     )
+  })
+})
+
+describe('a running transaction', () => {
+  const ALL_IDS = 'DESCRIBE transactionalId *'
+
+  it.each([
+    ['no id', [], null, 'DESCRIBE on every transactional id'],
+    ['every id but its own', [ALL_IDS], ['literal', 'teller'], 'DESCRIBE on every transactional id'],
+    ['every id without its prefix', [ALL_IDS], ['prefixed', 'tell'], 'DESCRIBE on every transactional id'],
+    ['every id', [ALL_IDS], null, 'does not hang'],
+  ])('is not aborted as hanging by a user who may describe %s', async (_, acls, denied, refusal) => {
+    const { admin } = platform.client
+    const api = await logIn(['ALTER cluster', 'READ topic *', ...acls])
+    const topic = `ledger-${api.name}`
+    await admin.createTopics([{ name: topic, partitions: 1 }])
+    if (denied) {
+      const [patternType, resourceName] = denied
+      const acl = { resourceType: 'transactionalId', resourceName, patternType }
+      await admin.createAcls([
+        { ...acl, principal: `User:${api.name}`, operation: 'DESCRIBE', permission: 'deny' },
+      ])
+    }
+    await using producer = platform.client.producer({ transactionalId: 'teller' })
+    const transaction = await producer.beginTransaction()
+    await transaction.send(topic, { value: 'paid' })
+
+    const { status, body } = await api.post('transaction/abort-hanging', {
+      topic,
+      partition: 0,
+      startOffset: 0,
+    })
+    expect({ status, message: body?.message }).toEqual({
+      status: 409,
+      message: expect.stringContaining(refusal),
+    })
+    expect(await admin.describeProducers([{ topic, partition: 0 }])).toMatchObject([{ startOffset: 0 }])
+    await transaction.commit()
   })
 })

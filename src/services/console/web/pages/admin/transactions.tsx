@@ -13,8 +13,6 @@ import { type Column, Table } from '../../ui/table.tsx'
 
 /** The search covers every partition. */
 const HANGING_REFRESH_MS = 10_000
-/** The default of `transaction.max.timeout.ms`, after which a coordinator would have ended the transaction. */
-const TIMEOUT_MS_MAX = 15 * 60_000
 
 function PartitionLink({ topic, partition }: TopicPartition) {
   return (
@@ -115,18 +113,11 @@ function AbortHanging(transaction: HangingTransaction) {
     await command('transaction/abort-hanging', { topic, partition, startOffset })
     return `Aborted the transaction at ${placeOf(transaction)}`
   }
-  const warning = idleMsOf(transaction) < TIMEOUT_MS_MAX && (
-    <Notice tone="warning">
-      Its last write is recent. If it has a transactional id that you may not describe, it does not hang, and
-      can still commit in its other partitions.
-    </Notice>
-  )
   return (
     <ConfirmDialog
       title={`Abort the transaction at ${placeOf(transaction)}?`}
       submitLabel="Abort"
       losses={losses}
-      warning={warning}
       onSubmit={abort}
     >
       It is aborted in this partition only. Consumers with read_committed then go on.
@@ -171,10 +162,10 @@ const HANGING_COLUMNS: readonly Column<HangingTransaction>[] = [
 function Hanging({ rows }: { readonly rows: readonly HangingTransaction[] }) {
   if (rows.length === 0) return null
   return (
-    <Card title="Transactions without a coordinator">
+    <Card title="Transactions that no coordinator lists">
       <Notice tone="warning">
-        No transactional id that you may describe has these. Until one is aborted, read_committed consumers
-        wait at its first offset.
+        If you may describe every transactional id, these hang, and read_committed consumers wait until they
+        are aborted. Otherwise they may still be running.
       </Notice>
       <Table
         label="Hanging transactions"
