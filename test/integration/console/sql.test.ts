@@ -1,7 +1,10 @@
 /** The SQL page in Chromium. The tests share a stream and a table, and run in order. */
+import { once } from 'node:events'
+import { connect, createServer } from 'node:net'
 import type { Route } from 'playwright-core'
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { startCluster } from '../../../src/embedded/testing.ts'
+import { STALE_CSRF_TOKEN } from '../../../src/services/console/api/constants.ts'
 import { sluiceSql, startSqlServer } from '../../services/sql/shell-support.ts'
 import { spawnService } from '../../services/support.ts'
 import { launchBrowser, Visit } from './browser.ts'
@@ -141,6 +144,12 @@ describe('a change', () => {
     ['reset', (route: Route) => route.abort()],
     ['proxy', (route: Route) => route.fulfill({ status: 504, body: 'Gateway Timeout' })],
     ['truncated', (route: Route) => route.fulfill({ body: '' })],
+    // A restarted console responds so to the browser's own repetition of the request.
+    [
+      'restarted',
+      (route: Route) =>
+        route.fulfill({ status: 403, json: { error_code: STALE_CSRF_TOKEN, message: 'Stale' } }),
+    ],
   ])('is unknown if its response is lost (%s), and runs again only after a question', async (key, lose) => {
     await visit.page.route('**/sql/run', (route) => route.fetch().then(() => lose(route)), { times: 1 })
     await run(insert(key))
@@ -153,6 +162,38 @@ describe('a change', () => {
     await visit.submit('Run anyway', 'Sent the statements')
     await eventually(() => countOf(key)).toBe(2)
     for (const problem of visit.takeProblems()) expect(problem).toContain('/sql/run')
+  })
+
+  it('runs once although Chromium repeats a request whose connection closes without a response', async () => {
+    let runCount = 0
+    const proxy = createServer((near) => {
+      const far = connect(Number(new URL(service.url).port), '127.0.0.1')
+      let losesResponse = false
+      near.on('data', (data) => {
+        if (/^POST \S*\/sql\/run /.test(String(data))) losesResponse = ++runCount === 1
+        far.write(data)
+      })
+      far.on('data', (data) => (losesResponse ? near.destroy() : near.write(data)))
+      near.on('close', () => far.destroy()).on('error', () => near.destroy())
+      far.on('close', () => near.destroy()).on('error', () => far.destroy())
+    }).listen(0, '127.0.0.1')
+    onTestFinished(() => void proxy.close())
+    await once(proxy, 'listening')
+
+    await using proxied = await Visit.open(browser, `http://127.0.0.1:${proxy.address().port}`)
+    await proxied.click('SQL')
+    await proxied.page.getByRole('textbox', { name: 'Statements' }).press('ControlOrMeta+a')
+    await proxied.page.keyboard.insertText(insert('resent'))
+    await proxied.click('Run')
+    const status = proxied.page.locator('.sql-controls [role=status]')
+    await status.getByText(/Executed|Unknown|Failed/).waitFor()
+    expect({ runCount, rowCount: await countOf('resent'), outcome: await status.innerText() }).toEqual({
+      runCount: 2,
+      rowCount: 1,
+      outcome: 'Unknown',
+    })
+    await proxied.click('Run')
+    await proxied.heading('Run it again?').waitFor()
   })
 
   it('has failed if the server refuses it, and says how far its script came', async () => {

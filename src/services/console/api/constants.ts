@@ -7,6 +7,8 @@ export const SUBMISSION_HEADER = 'x-submission-id'
 export const STALE_CSRF_TOKEN = 40_310
 /** The `error_code` for an import that the session does not know, so that it cannot tell whether a batch was written. */
 export const UNKNOWN_IMPORT = 40_910
+/** The `error_code` for a SQL script whose submission id the session has already received. */
+export const REPEATED_SCRIPT = 40_920
 
 /** The pages and the API of an additional cluster are under this path and its name. */
 export const CLUSTERS_PATH = '/clusters'

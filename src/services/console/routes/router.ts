@@ -141,16 +141,24 @@ export class Router {
       )
   }
 
+  /** Returns false if the session has already sent this request. One without a submission id is always new. */
+  claimSubmission(name: Endpoint, { session, request }: Call): boolean {
+    const id = request.headers[SUBMISSION_HEADER]
+    return id === undefined || this.#submissionsOf(session).claim(`${name} ${id}`)
+  }
+
+  #submissionsOf(session: Session): Submissions {
+    return this.#submissions.getOrInsertComputed(session, () => new Submissions())
+  }
+
   #routesFor(name: Endpoint): UndeclaredRoutes<Context> {
     const { isChange } = ENDPOINTS[name]
     return this.#loggedIn.around(async ({ session, request }, next) => {
       if (isChange && this.cluster.isReadOnly) throw new HttpError(403, 'The console is in read-only mode.')
       if (!isChange) return await next({})
 
-      const submissions = this.#submissions.get(session) ?? new Submissions()
-      this.#submissions.set(session, submissions)
       const id = request.headers[SUBMISSION_HEADER]
-      return await submissions.execute(id && `${name} ${id}`, async () => {
+      return await this.#submissionsOf(session).execute(id && `${name} ${id}`, async () => {
         const result = await next({}).finally(() => session.monitor.invalidate())
         const named = Object.entries(request.body ?? {}).filter(
           ([field, value]) => OBJECT_FIELDS.includes(field) && typeof value === 'string',

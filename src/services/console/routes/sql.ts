@@ -27,6 +27,7 @@ import {
   typedStatements,
   UnreachableServerError,
 } from '../../sql/console-entry.ts'
+import { REPEATED_SCRIPT } from '../api/constants.ts'
 import type { OutputOf } from '../api/endpoints.ts'
 import type { QueryView, SqlRunEvent, SqlRunInput } from '../api/sql.ts'
 import type { ScanSlots } from '../records/scan-slots.ts'
@@ -225,6 +226,9 @@ export function addSqlRoutes(router: Router, access: SqlAccess, shared: Shared):
     })),
   )
   add('sql/run', async (call) => {
+    // Chromium sends a POST again by itself, if a reused connection closes before the first byte of the response.
+    if (!router.claimSubmission('sql/run', call))
+      throw new HttpError(REPEATED_SCRIPT, 'The connection to the console was interrupted.')
     router.refuseIfMasked('Running SQL')
     const client = await access.forStatements(call.session)
     await run(call, allowedStatements(call.input.sql, router.cluster.isReadOnly), client, shared)

@@ -25,9 +25,20 @@ export class Submissions {
         ? new UnreachableServiceError(message)
         : new HttpError(failure.errorCode, message)
     })
-    if (id !== undefined) this.#results.set(id, result)
-    if (this.#results.size > REMEMBERED_MAX) this.#results.delete(this.#results.keys().next().value as string)
+    if (id !== undefined) this.#remember(id, result)
     return result
+  }
+
+  /** For a change whose response is streamed, and so cannot be sent again. Returns false if the id is known. */
+  claim(id: string): boolean {
+    if (this.#results.has(id)) return false
+    this.#remember(id, Promise.resolve())
+    return true
+  }
+
+  #remember(id: string, result: Promise<unknown>): void {
+    this.#results.set(id, result)
+    if (this.#results.size > REMEMBERED_MAX) this.#results.delete(this.#results.keys().next().value as string)
   }
 }
 

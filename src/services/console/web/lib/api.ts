@@ -105,6 +105,9 @@ export async function logOut(): Promise<void> {
   setSession(await (await send(urlOf('logout'), {})).json())
 }
 
+/** `randomUUID` needs HTTPS. */
+export const newSubmissionId = (): string => crypto.getRandomValues(new Uint32Array(4)).join('-')
+
 /** The requests that have had no response, by their content. Only the session that received one knows its result. */
 const unconfirmed = new Map<string, SendOptions>()
 
@@ -117,10 +120,7 @@ export async function command<Name extends keyof Commands>(
   input: Commands[Name][0],
 ): Promise<Commands[Name][1]> {
   const content = JSON.stringify([name, input])
-  // `randomUUID` needs HTTPS.
-  const options = unconfirmed.get(content) ?? {
-    submissionId: crypto.getRandomValues(new Uint32Array(4)).join('-'),
-  }
+  const options = unconfirmed.get(content) ?? { submissionId: newSubmissionId() }
   unconfirmed.delete(content)
   try {
     return await (await send(urlOf(name), input, undefined, options)).json()

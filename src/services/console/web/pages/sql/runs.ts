@@ -1,8 +1,9 @@
 /** Runs the editor's SQL, and keeps its latest results. A run belongs to the window, so that a script goes on while another page is shown. */
 import { useEffect } from 'react'
 import { LiveRows, type ResultHeader, type Section } from '../../../../sql/browser-entry.ts'
+import { REPEATED_SCRIPT, STALE_CSRF_TOKEN } from '../../../api/constants.ts'
 import type { SqlRunEvent, SqlRunInput, SqlStatement } from '../../../api/sql.ts'
-import { ApiError, queryClient, send, sessionStore, urlOf } from '../../lib/api.ts'
+import { ApiError, newSubmissionId, queryClient, send, sessionStore, urlOf } from '../../lib/api.ts'
 import { countOf } from '../../lib/format.ts'
 import { linesOf } from '../../lib/lines.ts'
 import { createStore } from '../../lib/store.ts'
@@ -103,8 +104,12 @@ function apply(run: Run, event: Exclude<SqlRunEvent, { confirm: unknown }>): voi
 /** The console responds with an error status only before the first statement. It may be ahead of the lines that have arrived. */
 function onInterrupted(run: Run, error: Error): void {
   const isStopped = run.stop.signal.aborted
-  const isRefused = error instanceof ApiError && error.status !== 0
-  const reason = error instanceof ApiError ? error.message : 'The connection to the console has ended.'
+  const hasRestarted = error instanceof ApiError && error.errorCode === STALE_CSRF_TOKEN
+  // Such a response may be to the browser's own repetition of a request that was executed.
+  const mayBeRepeat = hasRestarted || (error instanceof ApiError && error.errorCode === REPEATED_SCRIPT)
+  const isRefused = error instanceof ApiError && error.status !== 0 && !mayBeRepeat
+  const reason =
+    error instanceof ApiError && !hasRestarted ? error.message : 'The connection to the console has ended.'
   if (!isRefused && isChanging(run)) markUnknown(run, isStopped ? 'Stopped' : reason, pendingChanges(run))
   else if (isStopped) run.outcome = 'Stopped'
   else markFailed(run, reason)
@@ -126,7 +131,11 @@ async function runStatements(run: Run, questions: Questions, onProgress: () => v
 
   stop.signal.throwIfAborted()
   run.statements = statements
-  const { body } = await send(urlOf('sql/run'), input, stop.signal)
+  // Only this session can recognize the id, so the request must not be repeated in the next one.
+  const once = statements.some(isChange)
+    ? { submissionId: newSubmissionId(), csrfToken: sessionStore.get()?.csrfToken }
+    : {}
+  const { body } = await send(urlOf('sql/run'), input, stop.signal, once)
   for await (const line of linesOf(body as ReadableStream<BufferSource>)) {
     const event: SqlRunEvent = JSON.parse(line)
     if ('confirm' in event) {
