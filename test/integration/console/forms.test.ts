@@ -383,6 +383,8 @@ describe('what a form says', { timeout: 60_000 }, () => {
     await visit.submit(name === 'retention.basis' ? 'Save anyway' : 'Save', `Changed ${name}`)
     await using client = new Client({ bootstrap: services.cluster.bootstrap })
     expect((await client.admin.describeConfigs([owner]))[0].configs[name].value).toBe(value)
+    // A topic cannot have both of its two configs.
+    await client.admin.alterConfigs([{ ...owner, delete: [name] }])
   })
 
   it('names the field of an empty number, and of a time before 1970', async () => {
