@@ -101,18 +101,21 @@ async function mayDescribeAllIds(cluster: Cluster): Promise<boolean> {
  * Rejects unless no coordinator has the producer's transaction. A running one would lose its records in this partition, and its commit
  * would still succeed.
  */
-export async function requireHanging(cluster: Cluster, producer: ActiveProducer): Promise<void> {
+async function requireHanging(cluster: Cluster, producer: ActiveProducer): Promise<void> {
   const { topic, partition, producerId, startOffset } = producer
   const subject = `The transaction at offset ${startOffset} of ${partitionName(producer)}`
   if (!(await mayDescribeAllIds(cluster)))
     throw new Refusal(
-      `${subject} may still be running. To abort it here, you need DESCRIBE on every transactional id`,
+      `${subject} may still be running. To abort it, you need DESCRIBE on every transactional id`,
       'conflict',
     )
 
   const unlisted = await findUnlisted(cluster, [{ topic, partition }])
   if (!unlisted.some((one) => one.producerId === producerId && one.startOffset === startOffset))
-    throw new Refusal(`${subject} does not hang: it has a coordinator, or has ended`, 'conflict')
+    throw new Refusal(
+      `${subject} does not hang: it has ended, or you can abort it by its transactional id`,
+      'conflict',
+    )
 }
 
 export interface PartitionAbort {
@@ -132,6 +135,7 @@ export async function planPartitionAbort(
   )
   if (producer === undefined)
     throw new Refusal(`no open transaction starts at offset ${from} of ${topic}-${partition}`, 'missing')
+  await requireHanging(cluster, producer)
 
   const amount = await withCounter(cluster, (counter) =>
     describeAmount(counter, [{ topic, partition, from }]),

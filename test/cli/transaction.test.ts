@@ -130,6 +130,19 @@ it('finds hanging transactions and aborts them, which unblocks read_committed co
   expect(await committed()).toBe('blocked\n')
 })
 
+it('refuses to abort a running transaction in one partition, because its commit would succeed', async () => {
+  await using world = await startSimulation({ topics })
+  const running = await open(world, 'running')
+  expect(await sluiceIn(world, 'transaction abort -t orders -p 0 --start-offset 0 --execute')).toMatchObject({
+    errors: expect.stringContaining('does not hang'),
+    exitCode: 1,
+  })
+  await world.settled(running.commit())
+  expect((await sluiceIn(world, 'consume orders -b --isolation-level read_committed')).output).toBe(
+    'running\n',
+  )
+})
+
 it.each([
   [
     'describe missing',

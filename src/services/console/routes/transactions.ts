@@ -5,11 +5,9 @@ import {
   abortOngoing,
   findUnlisted,
   OPEN_STATES,
-  type PartitionAbort,
   planPartitionAbort,
-  requireHanging,
 } from '../../../admin-tools/transactions.ts'
-import type { InputOf, OutputOf } from '../api/endpoints.ts'
+import type { OutputOf } from '../api/endpoints.ts'
 import type { AddEndpoint, Call } from './router.ts'
 
 /** DescribeProducers needs READ on the topic, and a leader that responds. */
@@ -37,15 +35,6 @@ async function listHanging({ session }: Call): Promise<OutputOf<'transactions/ha
   }
 }
 
-async function planHangingAbort({
-  session: { cluster },
-  input,
-}: Call<InputOf<'transaction/abort-hanging'>>): Promise<PartitionAbort> {
-  const plan = await planPartitionAbort(cluster, input)
-  await requireHanging(cluster, plan.producer)
-  return plan
-}
-
 export function addTransactionRoutes(add: AddEndpoint): void {
   add('transactions', async ({ admin }) => {
     const listed = await admin.listTransactions({ states: OPEN_STATES })
@@ -59,6 +48,11 @@ export function addTransactionRoutes(add: AddEndpoint): void {
   add('transaction/abort', ({ admin, input }) => abortOngoing(admin, input))
 
   add('transactions/hanging', listHanging)
-  add('transaction/hanging-losses', async (call) => (await planHangingAbort(call)).losses)
-  add('transaction/abort-hanging', async (call) => (await planHangingAbort(call)).execute())
+  add(
+    'transaction/hanging-losses',
+    async ({ session, input }) => (await planPartitionAbort(session.cluster, input)).losses,
+  )
+  add('transaction/abort-hanging', async ({ session, input }) =>
+    (await planPartitionAbort(session.cluster, input)).execute(),
+  )
 }
