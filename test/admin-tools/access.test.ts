@@ -60,7 +60,8 @@ async function outcomes({ words, endpoint, input, before = async (_name) => {}, 
     }),
     console: await outcomeOf(async (named) => {
       const { status, body } = await api.post(endpoint, JSON.parse(named(JSON.stringify(input))))
-      return status === 200 ? null : body.message
+      // The console names the field where the CLI names the flag.
+      return status === 200 ? null : body.message.replace(/^\w+_\w+: (.*)\.$/, '$1')
     }),
   }
 }
