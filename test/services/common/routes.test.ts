@@ -194,16 +194,18 @@ describe('the OpenAPI document', () => {
       )
       if (status !== 200) failed.push(name)
     }
-    // The console's tests of Connect, SQL, backups and failing groups have such objects.
+    // The console's tests of Connect, SQL, backups, failing groups and hanging transactions have such objects.
     expect(failed.sort()).toEqual([
       'backup/points',
       'connector',
       'connector/losses',
       'connector/offsets',
+      'connector/skip-losses',
       'connector/verification',
       'group/skip-plan',
       'sql/query',
       'sql/query/status',
+      'transaction/hanging-losses',
     ])
   })
 })
