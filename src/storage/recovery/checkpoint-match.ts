@@ -17,6 +17,7 @@ export type Mismatch = keyof typeof MISMATCH_REASONS
 export const MISMATCH_REASONS = {
   'other log': 'the checkpoint describes another log',
   shortened: 'the log ends below its recovery point',
+  'unknown end': 'the last batches are corrupt or missing',
   grown: 'the log has grown since its clean shutdown',
   epochs: 'the leader epoch checkpoint lacks an epoch',
   indexes: 'the indexes do not describe the last batches',

@@ -83,10 +83,10 @@ export function recoverLog(
   state.logEndOffset = end.offset
   state.writtenOffset = end.offset
 
-  // A log with a corrupt end is compared with its checkpoints after its repair. An unfinished rebuild cannot wait for that,
-  // because a truncation makes the log usable without another recovery.
+  // A log with a corrupt end cannot be compared with its checkpoints, and may be an older copy. Its rebuild cannot wait: a repair
+  // makes it match them, and a truncation makes it usable without another recovery.
   const found = { ...end, endOffset: end.offset, topicId, savedEpochOf, sealedBelow }
-  const foundMismatch = end.corruption === null ? findMismatch(state, shutdown, found) : null
+  const foundMismatch = end.corruption === null ? findMismatch(state, shutdown, found) : 'unknown end'
   const mismatch = foundMismatch ?? (state.hasRebuildMarker ? 'unfinished' : null)
   if (mismatch !== null) {
     const { topic, partition, environment } = state

@@ -225,6 +225,38 @@ it('repeats a rebuild although the last batch is corrupt, because a truncation m
   expect(world.log().abortedTransactions(0, 4)).toHaveLength(1)
 })
 
+it.each([
+  ['between two batches', 0],
+  ['within a batch', 20],
+])(
+  'rebuilds an older copy that ends %s after a crash, because its repair hides the mismatch',
+  async (_, tornBytes) => {
+    const { world } = await stoppedLog()
+    await world.start()
+    world.log().roll(0)
+    world.log().append(testBatch(), { ...OWN, leaderEpoch: 1 })
+    world.settle()
+    const path = `${SECOND}.log`
+    const copiedBytes = contentOf(world.disk, path).length + tornBytes
+    for (let count = 0; count < 2; count++) world.log().append(testBatch(), { ...OWN, leaderEpoch: 1 })
+    world.settle()
+    await world.stop()
+    await world.start()
+    world.kill()
+
+    // The copy is from before the sealed segment's indexes were synced.
+    writeInPlace(world.disk, path, Buffer.from(contentOf(world.disk, path).subarray(0, copiedBytes)))
+    for (const role of ['txnindex', 'txncrc', 'timeindex'])
+      writeInPlace(world.disk, `${FIRST}.${role}`, Buffer.alloc(0))
+    await world.start()
+    expect(world.log().corruption).not.toBeNull()
+    world.log().truncateTo(4, () => {})
+    world.settle()
+    expect(world.log().abortedTransactions(0, 4)).toHaveLength(1)
+    expect(world.log().state.segments.first.timeIndex.last).not.toBeNull()
+  },
+)
+
 /** Runs a checkpoint in which `operation` fails for the paths with this ending. */
 const checkpointWithout = (operation: string, ending: string) => async (world) => {
   world.log().closeFiles()
