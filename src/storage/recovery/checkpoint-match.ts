@@ -17,10 +17,10 @@ export type Mismatch = keyof typeof MISMATCH_REASONS
 export const MISMATCH_REASONS = {
   'other log': 'the checkpoint describes another log',
   shortened: 'the log ends below its recovery point',
-  'unknown end': 'the last batches are corrupt or missing',
   grown: 'the log has grown since its clean shutdown',
   epochs: 'the leader epoch checkpoint lacks an epoch',
   indexes: 'the indexes do not describe the last batches',
+  unsealed: 'a sealed segment has incomplete indexes',
   unfinished: 'an earlier rebuild did not finish',
 } as const
 
@@ -62,6 +62,19 @@ export function findMismatch(state: LogState, checkpointed: Checkpointed, found:
   if (lastTrusted >= state.logStartOffset && (found.savedEpochOf?.(lastTrusted) ?? epoch) < epoch)
     return 'epochs'
   return found.areIndexesCurrent ? null : 'indexes'
+}
+
+/**
+ * For a log whose end is corrupt or missing. It may be an older copy, which will match the checkpoints once it is repaired. An empty
+ * time index shows that, because the recovery point passes only sealed indexes. A corrupt end alone is no reason to rebuild: that
+ * reads the whole log, and any older corrupt range then keeps it unusable. Throws `DiskError`.
+ */
+export function findUnsealed({ segments }: LogState): Mismatch | null {
+  const isUnsealed = segments.all.some(
+    (segment) =>
+      segment !== segments.active && segment.timeIndex.last === null && segment.firstTimestampMs >= 0,
+  )
+  return isUnsealed ? 'unsealed' : null
 }
 
 /** A batch that is corrupt or missing proves nothing here. Neither does one of a sealed segment, which compaction may have rewritten. */

@@ -25,7 +25,13 @@ import {
   type SegmentScanResult,
   scanBatches,
 } from '../segment/segment-scan.ts'
-import { type Checkpointed, findMismatch, MISMATCH_REASONS, type Mismatch } from './checkpoint-match.ts'
+import {
+  type Checkpointed,
+  findMismatch,
+  findUnsealed,
+  MISMATCH_REASONS,
+  type Mismatch,
+} from './checkpoint-match.ts'
 import { CorruptionSearch, type ShutdownState } from './corruption-search.ts'
 import { markRebuild } from './rebuild-marker.ts'
 import { sealedBelow, wasSynced } from './synced-offset.ts'
@@ -83,10 +89,10 @@ export function recoverLog(
   state.logEndOffset = end.offset
   state.writtenOffset = end.offset
 
-  // A log with a corrupt end cannot be compared with its checkpoints, and may be an older copy. Its rebuild cannot wait: a repair
-  // makes it match them, and a truncation makes it usable without another recovery.
+  // A log with a corrupt end is compared with its checkpoints after its repair. The other mismatches cannot wait for that,
+  // because a truncation makes the log usable without another recovery.
   const found = { ...end, endOffset: end.offset, topicId, savedEpochOf, sealedBelow }
-  const foundMismatch = end.corruption === null ? findMismatch(state, shutdown, found) : 'unknown end'
+  const foundMismatch = end.corruption === null ? findMismatch(state, shutdown, found) : findUnsealed(state)
   const mismatch = foundMismatch ?? (state.hasRebuildMarker ? 'unfinished' : null)
   if (mismatch !== null) {
     const { topic, partition, environment } = state

@@ -257,6 +257,29 @@ it.each([
   },
 )
 
+it('does not rebuild a log for a missing end alone, so that an older corrupt batch leaves it usable', async () => {
+  const world = await ManagedWorld.started({ indexIntervalBytes: 1 })
+  world.create()
+  for (let offset = 0; offset < 6; offset++) {
+    if (offset === 3) world.log().roll(0)
+    world.log().append(testBatch({ baseTimestamp: offset + 1, records: [{ value: 'a' }] }), OWN)
+    world.settle()
+  }
+  await world.stop()
+  await world.start()
+  world.kill()
+  const [first, second] = [FIRST, SECOND].map((path) => Buffer.from(contentOf(world.disk, `${path}.log`)))
+  first[first.length / 3 - 2] ^= 1
+  writeInPlace(world.disk, `${FIRST}.log`, first)
+  writeInPlace(world.disk, `${SECOND}.log`, second.subarray(0, (2 * second.length) / 3))
+
+  await world.start()
+  expect(world.log().corruption).toMatchObject({ offset: 5 })
+  world.log().truncateTo(5, () => {})
+  world.settle()
+  expect(world.log().append(testBatch(), OWN).ok).toBe(true)
+})
+
 /** Runs a checkpoint in which `operation` fails for the paths with this ending. */
 const checkpointWithout = (operation: string, ending: string) => async (world) => {
   world.log().closeFiles()
