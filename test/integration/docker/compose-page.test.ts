@@ -204,8 +204,8 @@ describe.skipIf(!hasDocker)('the Compose page from the last release', { timeout:
 
   step('Set up the cluster', async () => {
     const outputs = await pages.follow('Set up the cluster', async (command) => {
-      // How full this machine's disk is lies outside the test.
-      if (command.includes(' doctor ')) await run(`${command},disk`)
+      // How full this machine's disk is lies outside the test. The last release does not know every config that this `init` writes.
+      if (command.includes(' doctor ')) await run(`${command},disk,config`)
       else if (command.includes(' init ')) await initOnExistingCluster(command)
       else return false
       return true
@@ -224,6 +224,7 @@ describe.skipIf(!hasDocker)('the Compose page from the last release', { timeout:
     symlinkSync(ROOT, checkout)
     await pages.follow('Upgrade')
     await expectVersion(JSON.parse(read('package.json')).version)
+    await run('./sluice doctor --skip hosts,disk,clients')
     await expectAppWriting()
     const unchanged = await pages.attempt(
       "./sluice cluster restart --run 'docker compose up -d --wait sluice-{id}' --timeout 2s",
