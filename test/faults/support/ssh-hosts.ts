@@ -69,9 +69,13 @@ exec nsenter --target $pid --net --mount env -i PATH="$PATH" sh -c "$*"
   async boot(id: number): Promise<void> {
     const home = `${this.#root}/${this.hostOf(id)}`
     for (const name of ['lib', 'layer']) mkdirSync(`${home}/${name}`, { recursive: true })
-    const script = `cd ${home}; mount -t tmpfs none layer; mkdir layer/upper layer/work
-mount -t overlay overlay -o lowerdir=/etc,upperdir=${home}/layer/upper,workdir=${home}/layer/work /etc
-mount -t tmpfs none /usr/local/bin; ln -s ${this.bin}/sluice /usr/local/bin
+    // Node.js may be in /usr/local/bin, so the host keeps this machine's files there too.
+    const script = `cd ${home}; mount -t tmpfs none layer
+for dir in /etc /usr/local/bin; do
+  layer=${home}/layer$dir; mkdir -p $layer/upper $layer/work
+  mount -t overlay overlay -o lowerdir=$dir,upperdir=$layer/upper,workdir=$layer/work $dir
+done
+ln -sf ${this.bin}/sluice /usr/local/bin
 mount --bind lib /var/lib; mkdir -p /etc/systemd/system; echo $$ >pid; echo booted; exec sleep infinity`
     const holder = launch([...this.#networks.launcherOf(id), 'unshare', '--mount', 'sh', '-ec', script])
     this.#holders.push(holder)
