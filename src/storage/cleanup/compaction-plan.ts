@@ -22,6 +22,8 @@ export interface CleanableSegment {
   readonly firstTimestampMs: number
   /** When its first record arrived, or null if unknown. */
   readonly firstArrivedMs?: number | null
+  /** The same for its last record. */
+  readonly lastArrivedMs?: number | null
 }
 
 export interface CleaningInput {
@@ -93,11 +95,26 @@ export function planCleaning(input: CleaningInput): CleaningPlan {
   return { firstDirtyOffset, endOffset, dirtyRatio, isDue }
 }
 
+type GroupingConfig = Pick<
+  LogConfig,
+  'segmentBytes' | 'segmentIndexBytes' | 'segmentMs' | 'deletes' | 'retentionMs'
+>
+
+/** With a short `segment.ms`, merged segments may span this share of the retention, so that they stay few. */
+const MERGED_RETENTION_SHARE = 1 / 8
+
+/** Retention deletes a segment when its newest record has expired. Old records that are merged with new ones again and again would stay for ever. */
+function delaysRetention(first: CleanableSegment, last: CleanableSegment, config: GroupingConfig): boolean {
+  if (!config.deletes || config.retentionMs < 0) return false
+  const spanMs = (last.lastArrivedMs ?? Number.NaN) - (first.firstArrivedMs ?? Number.NaN)
+  return spanMs > Math.max(config.segmentMs, config.retentionMs * MERGED_RETENTION_SHARE)
+}
+
 /** Groups adjacent segments that fit into one. Covers every segment that starts below `endOffset`. */
 export function groupSegments<T extends CleanableSegment>(
   sealed: readonly T[],
   endOffset: number,
-  config: Pick<LogConfig, 'segmentBytes' | 'segmentIndexBytes'>,
+  config: GroupingConfig,
 ): T[][] {
   const groups: T[][] = []
   let group: T[] = []
@@ -110,7 +127,8 @@ export function groupSegments<T extends CleanableSegment>(
       first !== undefined &&
       sizeBytes + segment.sizeBytes <= config.segmentBytes &&
       indexBytes + segment.indexBytes <= config.segmentIndexBytes &&
-      segment.nextOffset - first.baseOffset <= RELATIVE_OFFSET_MAX
+      segment.nextOffset - first.baseOffset <= RELATIVE_OFFSET_MAX &&
+      !delaysRetention(first, segment, config)
     if (!fits) {
       group = []
       groups.push(group)

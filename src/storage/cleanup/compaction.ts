@@ -64,6 +64,7 @@ export function cleanableSegments(state: LogState): (CleanableSegment & { readon
     sizeBytes: segment.sizeBytes,
     indexBytes: segment.offsetIndex.entries.count * segment.offsetIndex.entries.entryBytes,
     firstArrivedMs: state.arrivals.timeOf(segment.baseOffset),
+    lastArrivedMs: state.arrivals.timeOf((all[index + 1]?.baseOffset ?? state.logEndOffset) - 1),
     get maxTimestampMs() {
       return verifiedMaxTimestampMs(state, segment)
     },

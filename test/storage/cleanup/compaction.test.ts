@@ -480,3 +480,22 @@ describe('compaction', () => {
     expect(next.endOffsetForLeaderEpoch(5)).toEqual({ leaderEpoch: 5, endOffset: 8 })
   })
 })
+
+it.each([
+  ['keeps apart what retention deletes at different times', true, [0, 3, 6, 9]],
+  ['merges everything without a retention', false, [0, 9]],
+])('%s', async (_, deletes, baseOffsets) => {
+  const config = { ...CONFIG, deletes, segmentBytes: 100_000, segmentMs: 50_000, retentionMs: 300_000 }
+  const world = await ManagedWorld.started(config)
+  const log = world.create()
+  for (let round = 0; round < 9; round++) {
+    const nowMs = world.clock.wallMs()
+    const batch = testBatch({ baseTimestamp: nowMs, records: [{ key: `key-${round}`, value: 'v' }] })
+    log.append(batch, { origin: 'client', leaderEpoch: 0, nowMs })
+    log.roll(nowMs)
+    settle(world, log)
+    await clean(world, log)
+    world.clock.advance(20_000)
+  }
+  expect(log.state.segments.all.map(({ baseOffset }) => baseOffset)).toEqual(baseOffsets)
+})
