@@ -25,13 +25,18 @@ interface MemberRequest {
 }
 
 interface MemberConnection {
+  readonly closed: boolean
   onClosed(callback: () => void): unknown
 }
 
+/** The member ids that a connection has used, by group. */
+type MemberIds = Map<string, Set<string>>
+
 export class RunningMembers {
   readonly #nowMs: () => number
-  /** The member ids that each connection has used, by group. */
-  readonly #connections = new Map<MemberConnection, Map<string, Set<string>>>()
+  /** Weak, because a killed node closes no connection, and would stay in memory. */
+  readonly #connections = new WeakMap<MemberConnection, MemberIds>()
+  readonly #running = new Set<MemberIds>()
   /** The time of all finished advances that did not count for running members. */
   #excusedMs = 0
   /** The advance in progress, if it keeps members. */
@@ -97,7 +102,7 @@ export class RunningMembers {
   #awaitsRunningMember(event: GroupEvent): boolean {
     const isOfMember = event.type === 'session-expired' || event.type === 'pending-member-expired'
     if (!isOfMember && event.type !== 'join-phase-ended' && event.type !== 'sync-phase-ended') return false
-    return this.#connections.values().some((groups) => {
+    return this.#running.values().some((groups) => {
       const ids = groups.get(event.groupId)
       return ids !== undefined && (!isOfMember || ids.has(event.memberId) || ids.has(UNNAMED))
     })
@@ -108,9 +113,20 @@ export class RunningMembers {
     const groups = this.#connections.getOrInsertComputed(connection, () => new Map())
     const ids = groups.getOrInsertComputed(groupId, () => new Set())
     ids.delete(UNNAMED)
+    if (memberId !== UNNAMED && !ids.has(memberId)) this.#forget(groupId, memberId, groups)
     ids.add(memberId)
+    if (!connection.closed) this.#running.add(groups)
 
     // During an advance it is the broker that closes a connection, and the client cannot open another.
-    if (isNew) connection.onClosed(() => this.#advance === null && this.#connections.delete(connection))
+    if (isNew) connection.onClosed(() => this.#advance === null && this.#running.delete(groups))
+  }
+
+  /** A member's earlier connection may never report that it has closed. */
+  #forget(groupId: string, memberId: string, current: MemberIds): void {
+    for (const groups of this.#running) {
+      if (groups === current || !groups.get(groupId)?.delete(memberId)) continue
+      if (groups.get(groupId)?.size === 0) groups.delete(groupId)
+      if (groups.size === 0) this.#running.delete(groups)
+    }
   }
 }
