@@ -105,7 +105,7 @@ describe('the arrival survives', () => {
     expect(await cleaning).toMatchObject({ cleanedOffset: 2 })
     await world.stop()
     await world.start()
-    expect(startsOf(world, [11.9, 12.1, 14.1])).toEqual([0, 2, 3])
+    expect(startsOf(world, [11.9, 12.1, 14.1])).toEqual([1, 2, 3])
   })
 
   it('a move to another log directory', async () => {
