@@ -1,4 +1,4 @@
-/** Formats who has paused a group, for `status`, `explain` and the console. */
+/** Formats a group's pauses and the users that set them, for `status`, `explain` and the console. */
 
 export interface GroupPause {
   /** Null for all topics. */

@@ -119,7 +119,7 @@ export class SessionStore {
     return id
   }
 
-  /** For a visitor who has a cookie, but no session. */
+  /** For a cookie whose session has ended. */
   endReasonOf(id: string): string {
     return END_REASONS[this.#endReasons.get(id) ?? 'unknown']
   }
