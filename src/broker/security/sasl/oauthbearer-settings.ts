@@ -1,4 +1,5 @@
 /** Builds a listener's token validator from its configs. Unlike in Kafka, unsigned tokens are never the default. */
+import { staticDefault } from '../../../coordination/configs/supported-configs.ts'
 import type { World } from '../../../runtime/world.ts'
 import { type EndpointAccess, OAuthEndpoint } from '../../../security/sasl/oauth-endpoint.ts'
 import { kafkaClassName } from '../../../security/sasl/plugin-classes.ts'
@@ -14,6 +15,7 @@ import type { MechanismSettings } from './sasl-settings.ts'
 
 const JWKS_URL = 'sasl.oauthbearer.jwks.endpoint.url'
 const ISSUER = 'sasl.oauthbearer.expected.issuer'
+const SUBJECT_CLAIM = 'sasl.oauthbearer.sub.claim.name'
 const HANDLER = 'sasl.server.callback.handler.class'
 const UNSECURED_HANDLER = 'OAuthBearerUnsecuredValidatorCallbackHandler'
 
@@ -51,7 +53,7 @@ function signedRules(settings: MechanismSettings, access: EndpointAccess): Signe
     },
     issuer: settings.get(ISSUER)?.value,
     audience: configList(settings.get('sasl.oauthbearer.expected.audience')?.value),
-    subjectClaim: settings.get('sasl.oauthbearer.sub.claim.name')?.value ?? 'sub',
+    subjectClaim: settings.get(SUBJECT_CLAIM)?.value ?? staticDefault(SUBJECT_CLAIM),
     skewMs: 1_000 * settings.integer('sasl.oauthbearer.clock.skew.seconds', 0),
   }
 }
