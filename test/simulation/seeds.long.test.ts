@@ -1,12 +1,13 @@
 /** A seed sweep. `npm run simulate` sweeps more seeds. */
 
-import { expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { derivedSeed, IS_FULL, RUNS_ALL, sampleOf, seedsFrom } from '../support/counts.ts'
 import { expectNoViolations } from './support/seed-checks.ts'
 
 /** The sweep must cover every workload. `faults.long.test.ts` covers every fault. */
 const WORKLOADS = [
   'ListOffsets poller',
+  'busy brokers',
   'consumer',
   'group consumer, KIP-848',
   'group consumer, cooperative',
@@ -47,12 +48,16 @@ it(`keeps every invariant in ${DERIVED_SEEDS} seeds from ${derivedSeed()}`, asyn
 })
 
 if (RUNS_ALL) {
-  it.each(IS_FULL ? [1_000, 7_000] : [1_000])(
-    'keeps every invariant in 100 seeds from %i with all faults',
-    async (from) => {
-      expect(await expectNoViolations(from, 100)).toEqual(WORKLOADS)
-    },
-  )
+  describe.each(IS_FULL ? [1_000, 7_000] : [1_000])('100 seeds from %i with all faults', (from) => {
+    const workloads = new Set<string>()
+
+    // At a low priority, one test for all seeds would reach its timeout.
+    it.each(seedsFrom(from, 100))('keeps every invariant in seed %i', async (seed) => {
+      for (const workload of await expectNoViolations(seed, 1)) workloads.add(workload)
+    })
+
+    it('has run every workload', () => expect([...workloads].sort()).toEqual(WORKLOADS))
+  })
 
   it('keeps every invariant in 20 seeds with tiered topics', async () => {
     expect(await expectNoViolations(1, 20, true)).toContain('consumer of history')
