@@ -19,8 +19,8 @@ interface Pass {
   readonly minutes: number | null
 }
 
-/** Only the steps with `readsDocs` depend on these files. */
-const DOCS = /\t(docs\/.*|[^/]*\.md|tools\/release\/known-failures\.json)$/
+/** Only the steps with `readsDocs` depend on these files. `release/` has the results, if they are committed. */
+const DOCS = /\t((docs|release)\/.*|[^/]*\.md|tools\/release\/(README\.md|known-failures\.json))$/
 const FAILED_LOG = /\.failed-\d+\.log$/
 
 /** Each step has a clone, because it builds there and may install there. Hard links spare it an installation of its own. */

@@ -60,6 +60,7 @@ it.each([
   ['README.md', ['pack']],
   ['docs/start/install.md', ['pack']],
   ['tools/release/known-failures.json', ['pack']],
+  ['tools/release/README.md', ['pack']],
   ['src/docs/README.md', ['first', 'second', 'pack']],
 ])('after a commit of %s, runs %j again', async (file, steps) => {
   const { run, release, ran } = checkout()
@@ -68,6 +69,17 @@ it.each([
   run(`mkdir -p $(dirname ${file}); touch ${file}; ${COMMIT}`)
   await release()
   expect(ran()).toEqual(steps)
+})
+
+it('continues in another clone, if the results are committed', async () => {
+  const { path, run, release } = checkout()
+  await release(selectSteps(STEPS, ['first']))
+  run(`git add --force release/*/*.passed; ${COMMIT}`)
+
+  const clone = testDirectory()
+  run(`git clone -q ${path} ${clone}`)
+  await new Release(clone).run(STEPS)
+  expect(readFileSync(join(clone, 'ran'), 'utf8')).toBe('second\npack\n')
 })
 
 it.each([
