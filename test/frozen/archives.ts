@@ -5,6 +5,8 @@ import {
   FIFTH_RELEASE,
   FIRST_RELEASE,
   FOURTH_RELEASE,
+  isBefore,
+  NINTH_RELEASE,
   SECOND_RELEASE,
   SEVENTH_RELEASE,
   SIXTH_RELEASE,
@@ -25,11 +27,17 @@ export const ARCHIVES: Record<string, string[]> = {
   '0.6.0': [SEVENTH_RELEASE],
   '0.6.0-unfinalized': [THIRD_RELEASE, SEVENTH_RELEASE],
   '0.7.0': [EIGHTH_RELEASE],
+  '0.8.0': [NINTH_RELEASE],
 }
 
 /** The archives whose release has the journal, and has finalized its level. */
 export const JOURNALED = Object.keys(ARCHIVES).filter(
   (name) => ![FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE].includes(ARCHIVES[name][0]),
+)
+
+/** The archives with a paused group, and with a group that has read without a commit. */
+export const WITH_GROUP_STATE = Object.keys(ARCHIVES).filter(
+  (name) => !isBefore(ARCHIVES[name][0], NINTH_RELEASE),
 )
 
 export function archivePath(name: string): string {

@@ -4,6 +4,8 @@ import type { Client } from '../../src/client/index.ts'
 export const TOPIC = 'orders'
 export const COMPACTED_TOPIC = 'prices'
 export const GROUP = 'billing'
+export const PAUSED_GROUP = 'shipping'
+export const UNCOMMITTED_GROUP = 'dashboard'
 export const PARTITIONS = [0, 1, 2].map((partition) => ({ topic: TOPIC, partition }))
 
 /** The committed records of the partitions, by partition and offset. */

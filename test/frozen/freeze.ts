@@ -7,17 +7,29 @@
  * killed while a transaction is open.
  */
 import assert from 'node:assert/strict'
-import { existsSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import kafkajs from 'kafkajs'
+import { requestPause } from '../../src/admin-tools/groups/hold-requests.ts'
 import { Client } from '../../src/client/index.ts'
+import { Cluster, createNodeClientWorld } from '../../src/client/internal.ts'
 import { temporaryDirectory } from '../../src/runtime/node/files/temporary-directory.ts'
 import { JOURNAL_FILE } from '../../src/storage/journal/journal-format.ts'
 import { BrokerCluster } from '../cluster/support/broker-cluster.ts'
 import { executeSync } from '../support/processes.ts'
 import { buildRelease, FIRST_RELEASE } from '../support/releases.ts'
 import { eventually } from '../support/wait.ts'
-import { ARCHIVES, archivePath, JOURNALED, MANIFEST, NODES } from './archives.ts'
-import { COMPACTED_TOPIC, GROUP, PARTITIONS, readContents, readRecords, TOPIC } from './contents.ts'
+import { ARCHIVES, archivePath, JOURNALED, MANIFEST, NODES, WITH_GROUP_STATE } from './archives.ts'
+import {
+  COMPACTED_TOPIC,
+  GROUP,
+  PARTITIONS,
+  PAUSED_GROUP,
+  readContents,
+  readRecords,
+  TOPIC,
+  UNCOMMITTED_GROUP,
+} from './contents.ts'
 
 /** These keep the files few and small, and start compaction early. */
 const SMALL = {
@@ -89,15 +101,47 @@ async function writeTransaction(client: Client, outcome: 'commit' | 'abort' | 'o
   if (outcome !== 'open') await transaction[outcome]()
 }
 
+/** A stock kafkajs consumer starts at the end, reads what `write` adds, and leaves without a commit. */
+async function readWithoutCommits(bootstrap: string, write: () => Promise<void>): Promise<void> {
+  const kafka = new kafkajs.Kafka({ brokers: bootstrap.split(','), logLevel: kafkajs.logLevel.NOTHING })
+  const consumer = kafka.consumer({ groupId: UNCOMMITTED_GROUP, maxWaitTimeInMs: 100 })
+  const keys: string[] = []
+  let fetches = 0
+  consumer.on(consumer.events.FETCH, () => fetches++)
+  await consumer.subscribe({ topic: TOPIC })
+  await consumer.run({
+    autoCommit: false,
+    eachMessage: async ({ message }) => void keys.push(String(message.key)),
+  })
+  await eventually(() => fetches > 0)
+
+  await write()
+  await eventually(() => keys.length === PARTITIONS.length)
+  // Only a later fetch shows the broker how far the consumer has read.
+  const fetchesAtEnd = fetches
+  await eventually(() => fetches > fetchesAtEnd + 2)
+  await consumer.disconnect()
+}
+
+async function pauseGroup(client: Client, connection: Cluster): Promise<void> {
+  // Only a group that has had a member can be paused.
+  const consumer = client.consumer({ groupId: PAUSED_GROUP, topics: [TOPIC] })
+  await eventually(async () => (await consumer.poll({ timeoutMs: 100 })).length > 0)
+  await consumer.close()
+  await requestPause(connection, { groupId: PAUSED_GROUP, topics: [TOPIC], isPaused: true, durationMs: -1n })
+}
+
 async function freeze(name: string, programs: string[]): Promise<void> {
   const isComplete = ARCHIVES[name][0] !== FIRST_RELEASE
   const hasJournal = JOURNALED.includes(name)
+  const hasGroupState = WITH_GROUP_STATE.includes(name)
   const settings = { ...SMALL, ...(isComplete && SECURED), ...(hasJournal && SMALL_JOURNAL) }
   let [program] = programs
   const cluster = await BrokerCluster.start({ settings, programOf: () => program })
   await using cleanup = new AsyncDisposableStack()
   cleanup.defer(() => cluster.close())
-  const client = new Client({ bootstrap: cluster.bootstrap })
+  const connection = new Cluster(createNodeClientWorld(), { bootstrap: cluster.bootstrap.split(',') })
+  const client = new Client(connection)
   // No broker is left to abort the open transaction.
   cleanup.defer(() => client.close({ signal: AbortSignal.abort() }).catch(() => {}))
 
@@ -105,8 +149,10 @@ async function freeze(name: string, programs: string[]): Promise<void> {
   if (isComplete) {
     await fillSecurity(client)
     await writeTransaction(client, 'abort')
-    await writeTransaction(client, 'commit')
+    const commit = () => writeTransaction(client, 'commit')
+    await (hasGroupState ? readWithoutCommits(cluster.bootstrap, commit) : commit())
   }
+  if (hasGroupState) await pauseGroup(client, connection)
   // Up to 0.3.0, a follower stored its log start offset only from time to time, and in a graceful stop.
   await Promise.all(NODES.map((node) => cluster.kill(node, 'SIGTERM')))
   program = programs.at(-1)
@@ -122,12 +168,24 @@ async function freeze(name: string, programs: string[]): Promise<void> {
       return NODES.every((node) => existsSync(join(cluster.dataDirectory(node), JOURNAL_FILE)))
     })
 
+  // A log's first sync after a start bypasses the journal.
+  if (hasJournal) await writeTransaction(client, 'abort')
+
   await cluster.kill(1, 'SIGTERM')
   await client.producer().send(TOPIC, ordersNamed('last'))
   const contents = await readContents(client, isComplete)
   assert.equal(contents.records.length, isComplete ? 34 : 31)
   if (isComplete) await writeTransaction(client, 'open')
   await Promise.all([2, 3].map((node) => cluster.kill(node)))
+
+  if (hasJournal)
+    for (const node of [2, 3]) {
+      const journal = readFileSync(join(cluster.dataDirectory(node), JOURNAL_FILE))
+      assert(
+        journal.includes('last-'),
+        `Node ${node} has bypassed its journal, as on a busy disk. Try again.`,
+      )
+    }
 
   const parent = dirname(cluster.dataDirectory(1))
   writeFileSync(join(parent, MANIFEST), JSON.stringify({ frozenMs: Date.now(), settings, contents }))

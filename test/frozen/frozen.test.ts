@@ -3,6 +3,7 @@ import { readdirSync, readFileSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { Client } from '../../src/client/index.ts'
+import { describeGroup } from '../../src/client/internal.ts'
 import type { MemoryDisk } from '../../src/runtime/memory/memory-disk.ts'
 import { promiseTurn } from '../../src/runtime/node/timers/promise-turn.ts'
 import { DATA } from '../../src/simulation/simulated-node.ts'
@@ -12,8 +13,8 @@ import { executeSync } from '../support/processes.ts'
 import { LAST_RELEASE } from '../support/releases.ts'
 import { testDirectory } from '../support/test-directory.ts'
 import { untilIn } from '../support/wait.ts'
-import { ARCHIVES, archivePath, JOURNALED, MANIFEST, NODES } from './archives.ts'
-import { PARTITIONS, readContents, readRecords, TOPIC } from './contents.ts'
+import { ARCHIVES, archivePath, JOURNALED, MANIFEST, NODES, WITH_GROUP_STATE } from './archives.ts'
+import { PARTITIONS, PAUSED_GROUP, readContents, readRecords, TOPIC, UNCOMMITTED_GROUP } from './contents.ts'
 
 const WAIT_MS_MAX = 120_000
 
@@ -56,11 +57,13 @@ function thaw(name: string, alter?: (directory: string) => void) {
     copyTo(node.disk, join(directory, String(node.id)), DATA)
   }
 
-  const client = new Client(simulation.client('client'))
+  const connection = simulation.client('client')
+  const client = new Client(connection)
   const run = <T>(work: Promise<T>) => simulation.settled(work)
   const time = { nowMs: () => simulation.queue.nowMs, step: () => simulation.pass(500) }
   return {
     simulation,
+    connection,
     client,
     contents,
     run,
@@ -118,4 +121,30 @@ it.each(JOURNALED)('restores the records that only the journals of %s have', asy
   const { simulation, contents, read } = thaw(name, cutLastRecords)
   await simulation.start()
   expect(await read()).toEqual(contents)
+})
+
+describe.each(WITH_GROUP_STATE)('the groups of %s', (name) => {
+  it('stay paused', async () => {
+    const { simulation, connection, run } = thaw(name)
+    await simulation.start()
+    const { pauses } = await run(describeGroup(connection, PAUSED_GROUP))
+    expect(pauses).toMatchObject([{ topic: TOPIC }])
+  })
+
+  it('continue from a read position, which is no commit', async () => {
+    const { simulation, client, run, until } = thaw(name)
+    await simulation.start()
+    expect(await run(client.admin.listGroupOffsets(UNCOMMITTED_GROUP))).toEqual([])
+
+    const options = { autoCommit: false, offsetReset: 'latest', isolation: 'read_committed' } as const
+    const consumer = client.consumer({ groupId: UNCOMMITTED_GROUP, topics: [TOPIC], ...options })
+    const keys: string[] = []
+    await until('the unread records', async () => {
+      for (const { records } of await run(consumer.poll({ timeoutMs: 500 })))
+        keys.push(...records.map(({ key }) => String(key)))
+      return keys.length >= PARTITIONS.length
+    })
+    expect(keys.sort()).toEqual(['last-0', 'last-1', 'last-2'])
+    await run(consumer.close())
+  })
 })

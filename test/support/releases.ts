@@ -18,6 +18,8 @@ export const SIXTH_RELEASE = '3cd3e2e8'
 export const SEVENTH_RELEASE = 'aac77c68'
 /** 0.7.0, which added start tickets and delayed delivery. */
 export const EIGHTH_RELEASE = 'b9f5c898'
+/** 0.8.0, which added read positions and pauses of groups. */
+export const NINTH_RELEASE = '61cf6e84'
 
 const RELEASES = [
   FIRST_RELEASE,
@@ -28,6 +30,7 @@ const RELEASES = [
   SIXTH_RELEASE,
   SEVENTH_RELEASE,
   EIGHTH_RELEASE,
+  NINTH_RELEASE,
 ]
 export const LAST_RELEASE = RELEASES.at(-1)
 export const RELEASE_BEFORE_LAST = RELEASES.at(-2)
