@@ -22,7 +22,7 @@ function atCoordinator(
   return cluster.retrying(() => cluster.atCoordinator(groupId, attempt))
 }
 
-/** False for Kafka, and for a coordinator of an earlier release. */
+/** False for Kafka. */
 export function supportsHolds(cluster: Cluster, groupId: string): Promise<boolean> {
   const check = async (nodeId: number): Promise<boolean> =>
     (await cluster.connection(nodeId)).versionOf(moveGroup) !== null

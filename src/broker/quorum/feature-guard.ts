@@ -3,16 +3,11 @@
  *
  * The checks of the levels start once this node has caught up. An older image may have a level that was lowered since.
  */
-import { rangeOf, unsupportedLevelProblem } from '../../coordination/metadata/feature-support.ts'
-import {
-  type FeatureRange,
-  OLDEST_PEER_RELEASE,
-  RETIRED_FEATURES,
-} from '../../coordination/metadata/features.ts'
+import { unsupportedLevelProblem } from '../../coordination/metadata/feature-support.ts'
+import { type FeatureRange, OLDEST_PEER_RELEASE } from '../../coordination/metadata/features.ts'
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import { IncompatibleCluster } from './errors.ts'
 import type { Hello, PeerGate } from './transport/peer-frames.ts'
-import type { NodeVersions } from './transport/peer-versions.ts'
 
 /** The guard's view of its own node. */
 export interface FeatureGuardHost {
@@ -21,13 +16,7 @@ export interface FeatureGuardHost {
   leave(reason: IncompatibleCluster): void
 }
 
-function isSupportedPeer({ release, features }: NodeVersions): boolean {
-  // No release up to 0.7.0 announces its number, and only 0.7.0 requires level 1 of the retired features.
-  if (release === '') return RETIRED_FEATURES.every((name) => rangeOf(features, name).min === 1)
-  return compareReleases(release, OLDEST_PEER_RELEASE) >= 0
-}
-
-/** Compares the major and minor numbers. A patch release changes nothing between nodes. */
+/** Compares the major and minor numbers. A patch release changes nothing between nodes. An empty number is lower than any other. */
 function compareReleases(a: string, b: string): number {
   const [majorA = 0, minorA = 0] = a.split('.').map(Number)
   const [majorB = 0, minorB = 0] = b.split('.').map(Number)
@@ -73,7 +62,7 @@ export class FeatureGuard {
 
   /** A minority of old voters is only refused, so that a forgotten node cannot stop a cluster that has been upgraded. */
   #reviewRelease({ sender, versions }: Hello, isDialled: boolean): string | null {
-    if (versions !== undefined && isSupportedPeer(versions)) {
+    if (versions !== undefined && compareReleases(versions.release, OLDEST_PEER_RELEASE) >= 0) {
       this.#oldPeerIds.delete(sender.id)
       return null
     }

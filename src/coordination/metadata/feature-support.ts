@@ -7,10 +7,7 @@ export interface FeatureLevel {
   readonly level: number
 }
 
-/**
- * Brokers add this range to their registration. It is never finalized, and Kafka stores it and ignores it. Release 0.7.0 issues start
- * tickets and accepts `delivery.delay.ms` only while every broker has a maximum of 6 or more.
- */
+/** Brokers add this range to their registration. It is never finalized, and only its name is read. Kafka stores it and ignores it. */
 export const SLUICE_BROKER_MARKER: FeatureRange = { name: 'sluice.broker', min: 0, max: 6 }
 
 /** A node supports only level 0 of a feature that it does not list. */

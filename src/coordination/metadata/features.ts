@@ -30,7 +30,7 @@ export const TRANSACTION_FEATURE = 'transaction.version'
 
 /**
  * Sluice's own features that are always on. No code checks their levels, and a controller finalizes any that is missing.
- * Nodes still advertise them, because 0.7.0 refuses a peer that lacks one.
+ * Nodes still advertise them, because a controller registers only a broker that supports every finalized level.
  *
  * Kafka refuses a metadata log with a feature that it does not know. So these levels are stored as configs of a private type.
  */
@@ -42,7 +42,7 @@ export const RETIRED_FEATURES: readonly string[] = [
 ]
 
 /** The oldest release that can share a cluster with this one. */
-export const OLDEST_PEER_RELEASE = '0.7.0'
+export const OLDEST_PEER_RELEASE = '0.8.0'
 
 /** The quorum stores this level in control records. It is not in the image. */
 export const KRAFT_VERSION = 'kraft.version'

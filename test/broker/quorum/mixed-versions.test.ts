@@ -20,10 +20,6 @@ const ELR = 'eligible.leader.replicas.version'
 const later = { ...ownVersions(), features: [...supportedFeatures, { name: FUTURE, min: 0, max: 1 }] }
 const RETIRED_LEVELS = Object.fromEntries(RETIRED_FEATURES.map((name) => [name, 1]))
 const VERSIONS_0_7_0 = { ...ownVersions(), release: '' }
-const VERSIONS_0_6_0 = {
-  ...VERSIONS_0_7_0,
-  features: supportedFeatures.map((range) => (range.name in RETIRED_LEVELS ? { ...range, min: 0 } : range)),
-}
 
 function level(name: string, featureLevel: number): MetadataRecord {
   return { type: 'FeatureLevelRecord', value: { name, featureLevel } }
@@ -69,7 +65,7 @@ describe('the handshake', () => {
     expect(cluster.node(1).quorum.peerVersions.get(2)).toEqual(versions)
   })
 
-  it.each(['', '0.7.1', '0.10.0', '1.0.0-rc.1'])(
+  it.each(['0.8.0', '0.8.1', '0.10.0', '1.0.0-rc.1'])(
     'admits a peer that announces the release "%s"',
     async (release) => {
       const cluster = new QuorumCluster({ voters: [1, 2] })
@@ -90,7 +86,7 @@ describe('the handshake', () => {
   })
 })
 
-describe('a release before 0.7.0', () => {
+describe('a release before 0.8.0', () => {
   /** Only greets the nodes that connect. */
   function startOldNode(cluster: QuorumCluster, id: number, versions?: NodeVersions) {
     const { clusterId, listener } = cluster.optionsOf(id, uuid(id))
@@ -108,8 +104,8 @@ describe('a release before 0.7.0', () => {
   }
 
   it.each([
-    ['a release that announces an older number', { ...ownVersions(), release: '0.6.9' }],
-    ['0.6.0', VERSIONS_0_6_0],
+    ['a release that announces an older number', { ...ownVersions(), release: '0.7.9' }],
+    ['0.7.0, which announces no number', VERSIONS_0_7_0],
     ['0.1.0, which announces nothing', undefined],
   ])('stops a node if the other voters run %s', async (_, versions) => {
     const cluster = new QuorumCluster()
@@ -118,7 +114,7 @@ describe('a release before 0.7.0', () => {
     await node.start()
     await cluster.until(() => node.quorum.failure !== null, 'a failure')
     expect(node.quorum.failure).toBeInstanceOf(IncompatibleCluster)
-    expect(node.quorum.failure.message).toMatch(/^Voters 2, 3 run a release before 0.7.0.* Stop all nodes/)
+    expect(node.quorum.failure.message).toMatch(/^Voters 2, 3 run a release before 0.8.0.* Stop all nodes/)
     expect({ epoch: node.quorum.status.leaderEpoch, applied: node.quorum.appliedOffset }).toEqual({
       epoch: 0,
       applied: 0,
@@ -127,11 +123,11 @@ describe('a release before 0.7.0', () => {
 
   it('is only refused on a minority of the voters, until it is upgraded', async () => {
     const cluster = new QuorumCluster()
-    const old = await startOldNode(cluster, 3, VERSIONS_0_6_0)
+    const old = await startOldNode(cluster, 3, VERSIONS_0_7_0)
     for (const id of [1, 2]) await cluster.node(id).start()
     expect(await finalize(cluster)).toMatchObject(RETIRED_LEVELS)
     expect(cluster.theLeader.quorum.brokenLinks).toMatchObject([
-      { toNodeId: 3, reason: 'node 3 runs a release before 0.7.0; stop it, and start it with this version' },
+      { toNodeId: 3, reason: 'node 3 runs a release before 0.8.0; stop it, and start it with this version' },
     ])
 
     await cluster.settled(old.close())
@@ -145,14 +141,14 @@ describe('a release before 0.7.0', () => {
     const node = cluster.node(1)
     const refuses = (id: number) =>
       node.quorum.brokenLinks.some(({ reason }) => reason.startsWith(`node ${id} runs a release before`))
-    const old = await startOldNode(cluster, 3, VERSIONS_0_6_0)
+    const old = await startOldNode(cluster, 3, VERSIONS_0_7_0)
     await node.start()
     await cluster.until(() => refuses(3), 'the refusal of node 3')
     await cluster.settled(old.close())
     await cluster.node(3).start()
     await cluster.until(() => cluster.leader() !== null, 'a leader')
 
-    await startOldNode(cluster, 2, VERSIONS_0_6_0)
+    await startOldNode(cluster, 2, VERSIONS_0_7_0)
     await cluster.until(() => refuses(2) || node.quorum.failure !== null, 'an outcome')
     expect(node.quorum.failure).toBeNull()
   })
@@ -166,7 +162,7 @@ describe('a release before 0.7.0', () => {
       const receiver = { received() {}, closed: resolve }
       const stream = cluster.network.peersOf('stray').openStream(listener, null, receiver)
       const sender = { id, directoryId: uuid(id) }
-      stream.send(peerCodec.encodeHello({ clusterId, sender, versions: VERSIONS_0_6_0 }))
+      stream.send(peerCodec.encodeHello({ clusterId, sender, versions: VERSIONS_0_7_0 }))
       await cluster.settled(promise)
     }
     expect(cluster.node(1).quorum.failure).toBeNull()

@@ -1,12 +1,12 @@
 /** The streams, tables, types and queries, and the commands that change them. Commands are stored, so they hold finished plans. */
 import { SqlError, TOPIC_ADVICE } from '../errors.ts'
-import { type Plan, stepsOf } from '../planner/plan.ts'
+import type { Plan } from '../planner/plan.ts'
 import { quoteName, type SqlType } from '../types/sql-types.ts'
 import { type Lineage, lineageOf, mergeLineages } from './lineage.ts'
 import type { Source } from './source.ts'
 
 /** Raise it when a command or a plan gets a form that this version would misread. */
-const COMMAND_VERSION = 4
+export const COMMAND_VERSION = 4
 
 export interface PersistentQuery {
   readonly id: string
@@ -30,16 +30,6 @@ export type Change =
   | { readonly of: 'sources'; readonly name: string; readonly value: Source | null }
   | { readonly of: 'types'; readonly name: string; readonly value: SqlType | null }
   | { readonly of: 'queries'; readonly name: string; readonly value: PersistentQuery | null }
-
-/** A command without the forms of version 4 has version 3, which a server of 0.7.0 reads during a rolling upgrade. */
-export function versionOf(changes: readonly Change[]): number {
-  const hasNewForm = (change: Change): boolean => {
-    if (change.of === 'sources') return change.value?.exactSides !== undefined
-    if (change.of === 'types' || change.value === null) return false
-    return stepsOf(change.value.plan.root).some((step) => step.kind === 'aggregate' && step.hasNullGroups)
-  }
-  return changes.some(hasNewForm) ? COMMAND_VERSION : 3
-}
 
 export interface Command {
   readonly version: number

@@ -8,7 +8,7 @@ import type { Rights } from '../../common/security/rights.ts'
 import { Shares } from '../../common/security/shares.ts'
 import type { SubjectGuard } from '../../common/security/subject-guard.ts'
 import type { ServiceWorld } from '../../common/world.ts'
-import { type Catalog, versionOf } from '../catalog/catalog.ts'
+import { type Catalog, COMMAND_VERSION } from '../catalog/catalog.ts'
 import type { Config } from '../catalog/config.ts'
 import { describeKind, layoutOf, type Source } from '../catalog/source.ts'
 import { SqlError } from '../errors.ts'
@@ -172,7 +172,7 @@ export class Engine implements EngineParts {
       await authorizeCommand(planned, catalog, rights)
 
       await this.#prepare(planned, catalog, schemas)
-      const command = { version: versionOf(changes), base: catalog.sequence, id, statement: text, changes }
+      const command = { version: COMMAND_VERSION, base: catalog.sequence, id, statement: text, changes }
       if (!(await this.commands.submit(command))) continue
 
       await this.queries.settled()

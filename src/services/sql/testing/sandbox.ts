@@ -4,11 +4,11 @@ import { TestDriver } from '../../../streams/test-driver.ts'
 import {
   applyCommand,
   type Catalog,
+  COMMAND_VERSION,
   type Command,
   EMPTY_CATALOG,
   type PersistentQuery,
   requireSource,
-  versionOf,
 } from '../catalog/catalog.ts'
 import type { Config } from '../catalog/config.ts'
 import { SqlError } from '../errors.ts'
@@ -113,7 +113,7 @@ export class Sandbox {
     await registerSchemas(planned, schemas)
 
     const command: Command = {
-      version: versionOf(changes),
+      version: COMMAND_VERSION,
       base: catalog.sequence,
       id,
       statement: text,
