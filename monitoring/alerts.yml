@@ -121,6 +121,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The event loop of {{ $labels.instance }} is over 90 % busy. Add a broker."
+      - alert: SluiceGatewayTooBusy
+        expr: sluice_gateway_too_busy > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} is too busy as the gateway of kafkajs clients. `sluice cluster balance --execute` spreads them."
       - alert: SluiceBackupOverdue
         expr: max by (job) (sluice_backup_overdue) > 0
         for: 5m

@@ -7,7 +7,11 @@ import { openSimulation } from '../../src/embedded/virtual/open-simulation.ts'
 import { hostTurn } from '../../src/runtime/node/timers/host-turn.ts'
 import { errorsAsText, sluiceIn, streamOf } from './simulated-terminal.ts'
 
-async function start(options = {}) {
+/** That of a new cluster with three brokers. */
+const GATEWAY = 1
+
+/** By default, the gateway of three nodes is also the controller. */
+async function start({ movesController = true, ...options } = {}) {
   const { cluster: world, simulation } = await openSimulation(
     { nodes: 3, topics: ['orders'], ...options },
     hostTurn,
@@ -15,10 +19,15 @@ async function start(options = {}) {
   onTestFinished(() => world.close())
   const admin = world.client()
   const fetchController = async () => (await quorumOf(admin)).quorum.leaderId
-  const controller = await world.settled(fetchController())
   const restart = async (id) => {
     if (simulation.node(id).isRunning) await simulation.node(id).stop()
     await simulation.node(id).start()
+  }
+  let controller = await world.settled(fetchController())
+  while (movesController && world.nodes.length === 3 && controller !== GATEWAY) {
+    await world.settled(restart(controller))
+    await world.advance('15s')
+    controller = await world.settled(fetchController())
   }
 
   /** `act` stands for the command, and may return its failure. */
@@ -94,6 +103,12 @@ it('restarts one of five voters while a link between two others is broken', asyn
   await world.advance('25s')
   expect((await sluiceIn(world, 'cluster health')).output).toContain('cannot connect to the quorum port')
   expect(await sluice(['--only', `${controller}`])).toMatchObject({ exitCode: 0, ran: [controller] })
+})
+
+it('restarts the gateway after the controller, so that its clients move once', async () => {
+  const { sluice, controller } = await start({ movesController: false })
+  expect(controller).not.toBe(GATEWAY)
+  expect((await sluice([])).ran.slice(1)).toEqual([controller, GATEWAY])
 })
 
 it('restarts the controller last when it changes on the way', async () => {

@@ -240,7 +240,6 @@ it(
     await using client = new Client({ bootstrap: cluster.bootstrap })
     await client.admin.createTopics([{ name: TOPIC, partitions: 6, replicationFactor: 3 }])
 
-    // Nodes 1, 2 and 3 are the gateways of these client ids.
     const kinds = {
       app: { delivery: 'plain', keys: false, concurrency: 4 },
       web: { delivery: 'idempotent', keys: true },

@@ -19,6 +19,7 @@ import {
   type PartitionHealth,
   partitionHealth,
 } from '../../coordination/metadata/describe/partition-health.ts'
+import { gatewayShares, gatewayTable } from '../../coordination/metadata/gateway-table.ts'
 import { hostsOf } from '../../coordination/metadata/hosts.ts'
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import {
@@ -60,6 +61,7 @@ export interface HealthReport {
   readonly addressProblems: readonly string[]
   readonly brokenLinks: readonly BrokenLinkReport[]
   readonly nodes: readonly NodeHealth[]
+  readonly gatewayIds: readonly number[]
   readonly partitions: PartitionHealth['unhealthy']
   readonly corruptions: readonly BrokerCorruption[]
   readonly warnings: readonly string[]
@@ -205,6 +207,7 @@ export class ClusterHealth {
       addressProblems: this.#local.addressProblems(),
       brokenLinks: this.#local.brokenLinks(),
       nodes,
+      gatewayIds: [...gatewayShares(gatewayTable(image)).keys()],
       partitions: unhealthy,
       corruptions,
       warnings: [

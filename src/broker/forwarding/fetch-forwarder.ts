@@ -67,7 +67,7 @@ type NeedsRead = (route: Route, target: FetchTarget, limit: ReadLimit) => boolea
 interface ForwardingGateway {
   serves(connection: ClientConnection): boolean
   readonly forwarders: Map<ClientConnection, FetchForwarder>
-  isChosenFor(call: Pick<FetchCall, 'clientId' | 'connection'>, topic: string): boolean
+  isChosenFor(call: Pick<FetchCall, 'clientId' | 'connection'>): boolean
 }
 
 interface ForwarderServices extends LeaderFetchServices {
@@ -398,7 +398,7 @@ export class FetchForwarder {
     const { world, gateway } = this.#services
     const failingMs = world.clock.monotonicMs() - (partition.failure?.sinceMs ?? Number.POSITIVE_INFINITY)
     const call = { clientId: this.#clientId, connection: this.#connection }
-    return failingMs >= limits.forwardWaitMsShort && !gateway.isChosenFor(call, target.topic)
+    return failingMs >= limits.forwardWaitMsShort && !gateway.isChosenFor(call)
       ? emptyPart(target, errorCode.NOT_LEADER_OR_FOLLOWER)
       : partition.read(target, limit)
   }

@@ -21,8 +21,6 @@ export class LegacyProducer {
   readonly queue: ForwardQueue
   readonly pending = new SlotSet<PendingProduce>()
   writeCount = 0
-  /** A topic of the last Produce request. */
-  lastTopic = ''
   /** The broker has refused a Metadata request since the client's last Produce request. */
   wasMetadataRefused = false
   /** Monotonic times of the last Produce request, and of the last response to one. */

@@ -1,7 +1,9 @@
 /** Balance (1001): Sluice's API for the balancer. The active controller serves it. */
+import { spreadRecords } from '../../coordination/balancer/client-spread.ts'
 import { describeBalance } from '../../coordination/balancer/describe.ts'
 import { releaseRecords } from '../../coordination/balancer/manual-assignments.ts'
 import { flagRecords, hasFlag } from '../../coordination/balancer/marks.ts'
+import type { BrokerWork } from '../../coordination/balancer/work-history.ts'
 import type { MetadataDecision } from '../../coordination/metadata/decision.ts'
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import { invalidRequest, type Problem } from '../../coordination/problem.ts'
@@ -14,9 +16,11 @@ import { serveByController } from './common/handler.ts'
 function decideAction(
   image: MetadataImage,
   { action, topics }: BalanceRequest,
+  work: ReadonlyMap<number, BrokerWork>,
 ): MetadataDecision<Problem | null> {
-  if (action === balanceAction.run || action === balanceAction.stop)
-    return { records: flagRecords(image, 'requested', action === balanceAction.run), reply: null }
+  if (action === balanceAction.stop) return { records: flagRecords(image, 'requested', false), reply: null }
+  if (action === balanceAction.run)
+    return { records: [...flagRecords(image, 'requested', true), ...spreadRecords(image, work)], reply: null }
   if (action !== balanceAction.release)
     return { records: [], reply: invalidRequest(`Unknown action ${action}`) }
   const unknown = topics.find((name) => !image.topicIds.has(name))
@@ -45,9 +49,9 @@ export const balanceCommand: ControllerCommand<
     const problem =
       request.action === balanceAction.describe
         ? null
-        : await quorum.submit((image) => decideAction(image, request))
+        : await quorum.submit((image) => decideAction(image, request, balancer.work))
     if (problem !== null) return { throttleTimeMs: 0, ...problem }
-    const { image, plan, obstacles, loads, work } = await balancer.propose()
+    const { image, plan, obstacles, loads } = await balancer.propose()
     return {
       throttleTimeMs: 0,
       errorCode: errorCode.NONE,
@@ -55,7 +59,7 @@ export const balanceCommand: ControllerCommand<
       isEnabled: balancer.isEnabled,
       isRequested: hasFlag(quorum.image, 'requested'),
       obstacles,
-      ...describeBalance(image, plan, loads, work),
+      ...describeBalance(image, plan, loads, balancer.work),
     }
   },
 }

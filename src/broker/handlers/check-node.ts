@@ -54,6 +54,15 @@ function checkCommitWaits(findings: Findings, { groups }: BrokerServices, permis
   )
 }
 
+function checkGateway(findings: Findings, { work }: BrokerServices): void {
+  if (!work.isBusyGateway) return
+  findings.warning(
+    'clients',
+    'The node is too busy as the gateway of kafkajs clients, and other brokers could take some of them.',
+    'Give each client process its own client id, and run: sluice cluster balance --execute',
+  )
+}
+
 /** A loopback address is for a tunnel or for the nodes' own machines, and means something else on the caller's. */
 function sharedAddressesOf({ config, quorum }: BrokerServices): { address: string; usesTls: boolean }[] {
   return [...config.securityProtocols].flatMap(([name, protocol]) => {
@@ -80,6 +89,7 @@ export const checkNodeHandler = serve(
     checkLimits(node, world, settings, directories.flatMap(({ replicas }) => replicas).length)
     checkProducerState(node, call.broker)
     checkCommitWaits(node, call.broker, permissions)
+    checkGateway(node, call.broker)
     if (clusterClock.problem !== null)
       node.error(
         'clocks',

@@ -54,7 +54,6 @@ import { offsetForLeaderEpochHandler } from './offset-for-leader-epoch.ts'
 import { produceHandler } from './produce.ts'
 import { addRaftVoterHandler, removeRaftVoterHandler } from './raft-voters.ts'
 import { readReplicaHandler } from './read-replica.ts'
-import { releaseClientsHandler } from './release-clients.ts'
 import { replicaPushHandler } from './replica-push.ts'
 import { reserveRestartHandler } from './reserve-restart.ts'
 import { forwardRequestHandler } from './routing/node-requests.ts'
@@ -133,7 +132,6 @@ export const handlers: readonly Handler[] = [
   readReplicaHandler,
   replicaPushHandler,
   absentMembersHandler,
-  releaseClientsHandler,
   readPositionsHandler,
   reportPositionsHandler,
   startTicketHandler,

@@ -23,14 +23,12 @@ import {
 } from '../../protocol/messages/metadata.ts'
 import { ZERO_UUID } from '../../protocol/uuid.ts'
 import { connectionNeeds } from '../clients/client-profile.ts'
-import { topicsOf } from '../forwarding/gateway.ts'
 import type { Permissions } from '../security/authorizer.ts'
 import { checkedByHandler } from './common/access.ts'
 import { createMissingTopics, offsetsTopic, type TopicSpec } from './common/auto-topic-creation.ts'
 import { clientView } from './common/client-view.ts'
-import { type Call, continueAfter, replyAsync, requesterOf, serve } from './common/handler.ts'
+import { type Call, replyAsync, requesterOf, serve } from './common/handler.ts'
 import { authorizeCreation } from './create-topics.ts'
-import { identityOf } from './groups/read-positions.ts'
 
 const BROKER_ALIASES = 4
 
@@ -71,7 +69,6 @@ function describe(
   request: MetadataRequest,
   call: Call<MetadataResponseInput>,
   permissions: Permissions,
-  usedId: number | null,
 ): MetadataResponseInput {
   const view = clientView(call, permissions, requestsAllTopics(request, call.apiVersion))
   const response = describeMetadata(call.broker.quorum.image, request, call.apiVersion, view)
@@ -80,7 +77,7 @@ function describe(
     return namedNodeId === null
       ? withSingleBroker(response, sharedAddress, aliasCountFor(request, call))
       : response
-  return call.broker.gateway.applyView(request, call, response, usedId)
+  return call.broker.gateway.applyView(request, call, response)
 }
 
 function* leadersIn({ topics }: MetadataResponseInput): Generator<number, void, void> {
@@ -123,26 +120,16 @@ function respond(
   request: MetadataRequest,
   call: Call<MetadataResponseInput>,
   permissions: Permissions,
-  usedId: number | null,
 ): void {
   const missing = missingTopics(request, call).filter(({ name }) =>
     permissions.allows('DESCRIBE', 'Topic', name),
   )
-  const body = (): MetadataResponseInput => describe(request, call, permissions, usedId)
+  const body = (): MetadataResponseInput => describe(request, call, permissions)
   if (missing.length > 0) replyAsync(call, createAndDescribe(missing, call, permissions, body))
   else call.broker.suspectedLeaders.reply(call, body, leadersIn)
 }
 
 export const metadataHandler = serve(metadata, checkedByHandler(), (request, call, permissions) => {
-  const { gateway, gatewayChanges, loopbackHint } = call.broker
-  if (call.connection.view !== 'shared') loopbackHint.onMetadataRequest(call.connection)
-  const move = gateway.findMove(request, call)
-  if (move === null) {
-    respond(request, call, permissions, null)
-    return
-  }
-
-  const client = { ...identityOf(call), topics: topicsOf(request) }
-  const finding = gatewayChanges.findGateway(client, move)
-  continueAfter(call, finding, (usedId) => respond(request, call, permissions, usedId))
+  if (call.connection.view !== 'shared') call.broker.loopbackHint.onMetadataRequest(call.connection)
+  respond(request, call, permissions)
 })

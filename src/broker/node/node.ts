@@ -362,8 +362,7 @@ export class Node {
 
     if (this.#mayCoordinate) {
       groups.follow(image)
-      parts.services.gateway.onMetadataChanged()
-      parts.services.gatewayChanges.follow(parts.services.quorum.image)
+      parts.services.gateway.onMetadataChanged(this.#listeners?.connections ?? [])
       parts.services.absentMembers.onMetadataChanged()
       parts.services.readQueries.follow(parts.services.quorum.image)
       parts.services.transactions.follow(image)

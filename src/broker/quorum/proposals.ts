@@ -7,7 +7,8 @@
  * committed and applied.
  */
 import { toError } from '../../common/errors.ts'
-import { apply } from '../../coordination/metadata/image/apply.ts'
+import { successorRecords } from '../../coordination/metadata/gateway-table.ts'
+import { type Applied, apply } from '../../coordination/metadata/image/apply.ts'
 import type { MetadataDelta } from '../../coordination/metadata/image/delta.ts'
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import type { MetadataRecord } from '../../coordination/metadata/record.ts'
@@ -45,6 +46,15 @@ export interface ProposalLog {
     readonly appended: DecisionAppend
     readonly sizeBytes: number
   }
+}
+
+function applyCommand(image: MetadataImage, records: readonly MetadataRecord[]): Applied & { ok: true } {
+  const applied = apply(
+    image,
+    records.map((record) => asStored(record, image.features)),
+  )
+  if (!applied.ok) throw new Error(`Cannot apply a command's record: ${JSON.stringify(applied.problem)}`)
+  return applied
 }
 
 export class Proposals {
@@ -167,12 +177,12 @@ export class Proposals {
       this.#decided.push({ endOffset, change: null, settle, reject })
       return
     }
-    const applied = apply(
-      image,
-      records.map((record) => asStored(record, image.features)),
-    )
-    if (!applied.ok) throw new Error(`Cannot apply a command's record: ${JSON.stringify(applied.problem)}`)
-    const { appended, sizeBytes } = this.#log.append(records, image.features)
+    const decided = applyCommand(image, records)
+    // Many commands can stop or impair a gateway, so its successor is recorded here.
+    const successors = successorRecords(image, decided.image)
+    const all = [...records, ...successors]
+    const applied = successors.length === 0 ? decided : applyCommand(image, all)
+    const { appended, sizeBytes } = this.#log.append(all, image.features)
     if (appended === 'full') throw new MetadataUnavailable()
     if (appended === 'too-large') throw new Error('The records of one command exceed the maximum batch size')
     this.#image = applied.image

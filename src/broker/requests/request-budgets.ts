@@ -47,7 +47,6 @@ const BUDGETS: Readonly<Record<string, DecodeBudget>> = {
   SyncGroup: everyPartition,
   AbsentMembers: everyPartition,
   StartTicket: everyPartition,
-  ReleaseClients: everyPartition,
   ReadPositions: everyPartition,
   ReportPositions: everyPartition,
   ForwardRequest: everyPartition,

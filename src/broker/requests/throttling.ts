@@ -3,7 +3,7 @@
  * time, and its connection is muted for that long (KIP-219).
  */
 
-import { forwardRequest, releaseClients } from '../../protocol/extensions/forward-request.ts'
+import { forwardRequest } from '../../protocol/extensions/forward-request.ts'
 import { readForwardedClient, type Tagged } from '../../protocol/extensions/forwarding-tags.ts'
 import { absentMembers } from '../../protocol/extensions/groups/absent-members.ts'
 import { readBacklog } from '../../protocol/extensions/groups/group-lag.ts'
@@ -54,7 +54,6 @@ function claimsToBeBroker({ api, apiVersion, request }: RequestContext): boolean
     case readBacklog.key:
     case readReplica.key:
     case absentMembers.key:
-    case releaseClients.key:
     case readPositions.key:
     case startTicket.key:
     case replicaPush.key:

@@ -2,7 +2,7 @@
 
 import { type Command, Option } from 'commander'
 import { Admin, type Cluster, callBalancer, ONCE } from '../../client/internal.ts'
-import { describePlaces } from '../../common/reports/topic-places.ts'
+import { describeClientMoves, describePlaces } from '../../common/reports/topic-places.ts'
 import type { BalanceResponse } from '../../protocol/extensions/balance.ts'
 import type { Terminal } from '../../runtime/terminal.ts'
 import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
@@ -50,12 +50,14 @@ function statusText(status: BalanceResponse): string {
     copy: sizeText(sizeBytes),
   }))
 
-  const summary =
-    moves.length > 0 ? `${progressText(status)}.` : obstacles.length === 0 ? 'Nothing needs to move.' : ''
+  const clientMoves = describeClientMoves(status)
+  const isSettled = obstacles.length === 0 && clientMoves === null
+  const summary = moves.length > 0 ? `${progressText(status)}.` : isSettled ? 'Nothing needs to move.' : ''
   const notes = [
     `The balancer is ${status.isEnabled ? 'on' : 'off'}. ${summary}`.trim(),
     ...obstacles,
     ...describePlaces(status),
+    ...(clientMoves === null ? [] : [clientMoves]),
     ...(manualTopics.length > 0
       ? [`Manual assignments stay until --release: ${manualTopics.join(', ')}`]
       : []),
@@ -72,7 +74,7 @@ function statusText(status: BalanceResponse): string {
 
 function print(terminal: Terminal, { output }: BalanceFlags, status: BalanceResponse): Promise<void> {
   if (output === 'table') return terminal.write(statusText(status))
-  const { throttleTimeMs: _, errorCode: __, errorMessage: ___, ...fields } = status
+  const { throttleTimeMs: _, errorCode: __, errorMessage: ___, spreadTopics: ____, ...fields } = status
   const json = JSON.stringify(
     fields,
     (_key, value) => (typeof value === 'bigint' ? Number(value) : value),
@@ -117,7 +119,8 @@ async function run(cluster: Cluster, { terminal }: CliContext, flags: BalanceFla
     )
   const status = await callBalancer(cluster, flags.pause ? 'stop' : 'describe')
   await print(terminal, flags, status)
-  const awaitsRun = !status.isEnabled && !status.isRequested && status.plannedCount > 0 && !flags.pause
+  const isManual = !status.isEnabled && !status.isRequested && status.plannedCount > 0
+  const awaitsRun = (isManual || describeClientMoves(status) !== null) && !flags.pause
   if ((flags.execute || awaitsRun) && (await confirmPlan(terminal, flags))) {
     let latest = status
     const account = (): string[] => [
@@ -136,7 +139,7 @@ async function run(cluster: Cluster, { terminal }: CliContext, flags: BalanceFla
 
 export function addBalanceCommand(parent: Command, context: CliContext): void {
   const command = withClusterFlags(
-    parent.command('balance').description('show how the balancer would move replicas and leaders'),
+    parent.command('balance').description('show how the balancer would move replicas, leaders and clients'),
     context,
   )
   withPlanFlags(command, 'run the plan now, and show its progress until the cluster is balanced')

@@ -2,7 +2,8 @@
  * The balancer's durable state: which partitions an operator has placed, which it is moving itself, and where it serves each topic.
  *
  * It is stored as configs of a private resource type, which Kafka and earlier versions keep and ignore. The resource
- * with the empty name has the flags of the cluster. Every other one is a topic id, with a mark per partition and the topic's place.
+ * with the empty name has the flags of the cluster. Every other one is a topic id, with a mark per partition and the broker of its gathered leaders.
+ * Release 0.8.0 also stored the flag `topic-gateways` and a topic's `gateway`, so those names must not be reused.
  */
 
 import { configsOf, type MetadataImage, type TopicImage } from '../metadata/image/image.ts'
@@ -16,17 +17,10 @@ export type Mark = 'manual' | 'moving'
 /**
  * - `default`: the cluster was created with the balancer on.
  * - `requested`: an operator asked for one complete run.
- * - `topic-gateways`: every broker chooses a client's gateway by its topic, because leaders come to their writers.
  */
-export type Flag = 'default' | 'requested' | 'topic-gateways'
-
-/** Where a topic's clients go. They were spread when the topic had `workPerSecond`. */
-export type GatewayMark =
-  | { readonly kind: 'broker'; readonly id: number }
-  | { readonly kind: 'spread'; readonly workPerSecond: number }
+export type Flag = 'default' | 'requested'
 
 const GATHERED_KEY = 'leaders'
-const GATEWAY_KEY = 'gateway'
 
 function record(resourceName: string, name: string, value: string | null): MetadataRecord {
   return {
@@ -79,18 +73,7 @@ export function* gatheredTopics(image: MetadataImage): Generator<[topic: TopicIm
   }
 }
 
-export function gatewayMarkOf(image: MetadataImage, topicId: string): GatewayMark | null {
-  const [kind, value] = marksOf(image, topicId).get(GATEWAY_KEY)?.split(' ') ?? []
-  if (kind === undefined) return null
-  return kind === 'spread' ? { kind, workPerSecond: Number(value) } : { kind: 'broker', id: Number(value) }
-}
-
-export function gatewayMarkRecord(topicId: string, mark: GatewayMark): MetadataRecord {
-  const value = mark.kind === 'spread' ? Math.round(mark.workPerSecond) : mark.id
-  return record(topicId, GATEWAY_KEY, `${mark.kind} ${value}`)
-}
-
-/** Also yields the entries of each topic's place, whose keys are no partitions. */
+/** Also yields a topic's other entries, whose keys are no partitions. */
 export function* allMarks(image: MetadataImage): Generator<{ topicId: string; key: string; mark: string }> {
   for (const { resource, values } of image.configs.values(`${privateResourceType.balancer}:`)) {
     if (resource.type !== privateResourceType.balancer) return

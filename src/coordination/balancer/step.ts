@@ -91,11 +91,14 @@ class Step {
     const mobility = mobilityOf(partition, markOf(marksOf(image, topic.id), move.partition), false)
     const removing = move.before.filter((id) => !move.after.includes(id))
     const isRelief = removing.length > 0 && removing.every((id) => isFull(image, id))
+    // Leaders also gather while a broker is down. Otherwise half of the writes would be forwarded until it returned.
+    const isReordering =
+      adding.length + removing.length === 0 && partition.isr.includes(move.after[0] as number)
     // A repair is pointless once the broker has returned. It removes no replica that is in sync.
     const mayMove =
       move.reason === 'lost broker'
         ? mobility !== 'none' && removing.every((id) => this.#facts.lostBrokers.has(id))
-        : mobility === 'any' || (mobility === 'repair' && isRelief)
+        : mobility === 'any' || (mobility === 'repair' && (isRelief || isReordering))
     if (!mayMove || !adding.every((id) => takesReplicas(image, id))) return 'stale'
     if (colocatedPair(hostsOf(image), move.after, move.before) !== undefined) return 'stale'
     this.#reassign(topic, move.partition, partition, move.after)

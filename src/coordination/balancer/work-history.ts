@@ -5,6 +5,8 @@ import type { ReportWorkRequest, TopicWork } from '../../protocol/extensions/rep
 const REPORTS_PER_INTERVAL = 6
 const REPORT_INTERVAL_MS_MIN = 1_000
 const STEADY_REPORTS = 3
+/** From this share of its time on, a broker has no room. */
+export const BUSY_SHARE = 0.9
 
 export const NO_WORK: TopicWork = { gatewayWrites: 0, gatewayReads: 0, directWrites: 0, directReads: 0 }
 

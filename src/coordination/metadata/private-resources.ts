@@ -16,6 +16,7 @@ export const privateResourceType = {
   restartReservation: 107,
   /** The resource of a topic id marks its replication factor as a default, and that of the empty name the cluster's minimum ISR. */
   replicationDefaults: 108,
+  gateways: 109,
   /** Kafka refuses a FeatureLevelRecord that it does not know. */
   features: 120,
 } as const

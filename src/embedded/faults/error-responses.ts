@@ -10,7 +10,6 @@ import { holdError } from '../../broker/handlers/groups/holds.ts'
 import { describeLagError, readBacklogError } from '../../broker/handlers/groups/lag.ts'
 import { readPositionsError, reportPositionsError } from '../../broker/handlers/groups/read-positions.ts'
 import { readReplicaError } from '../../broker/handlers/read-replica.ts'
-import { releaseClientsError } from '../../broker/handlers/release-clients.ts'
 import { replicaPushError } from '../../broker/handlers/replica-push.ts'
 import { forwardRequestError } from '../../broker/handlers/routing/node-requests.ts'
 import { usageError } from '../../broker/handlers/usage.ts'
@@ -24,7 +23,7 @@ import { checkNode } from '../../protocol/extensions/check-node.ts'
 import { describeHealth } from '../../protocol/extensions/describe-health.ts'
 import { describeLogins } from '../../protocol/extensions/describe-logins.ts'
 import { explain } from '../../protocol/extensions/explain.ts'
-import { forwardRequest, releaseClients } from '../../protocol/extensions/forward-request.ts'
+import { forwardRequest } from '../../protocol/extensions/forward-request.ts'
 import { absentMembers } from '../../protocol/extensions/groups/absent-members.ts'
 import { isolateRecord, moveGroup, pauseGroup } from '../../protocol/extensions/groups/group-holds.ts'
 import { describeLag, readBacklog } from '../../protocol/extensions/groups/group-lag.ts'
@@ -183,7 +182,6 @@ export const errorResponders = {
   Explain: responder(explain, explainError),
   DescribeLag: responder(describeLag, describeLagError),
   ReadBacklog: responder(readBacklog, readBacklogError),
-  ReleaseClients: responder(releaseClients, releaseClientsError),
   ReadPositions: responder(readPositions, readPositionsError),
   ReportPositions: responder(reportPositions, reportPositionsError),
   MoveGroup: responder(moveGroup, holdError),

@@ -15,7 +15,8 @@ import {
 import { api } from '../schema/message.ts'
 
 /**
- * `run` executes plans until the cluster is balanced, even if the balancer is off, and `stop` withdraws that.
+ * `run` spreads the gateways' clients if that is planned. It then executes plans until the cluster is balanced, even if the balancer is off,
+ * and `stop` withdraws that.
  * `release` lets the balancer move the manually assigned partitions of `topics`.
  */
 export const balanceAction = { describe: 0, run: 1, stop: 2, release: 3 } as const
@@ -25,7 +26,7 @@ const share = struct({ replicas: int32(), leaders: int32(), bytes: int64() })
 export const balance = api({
   key: 1_001,
   name: 'Balance',
-  versions: [0, 1],
+  versions: [0, 2],
   flexibleSince: 0,
   listeners: ['broker'],
   request: { action: int8(), topics: array(string()) },
@@ -63,11 +64,15 @@ export const balance = api({
         busyShare: float64({ since: 1, ignorable: true, default: -1 }),
         // The topics whose leaders are on this broker because most of their writes arrive there.
         gatheredTopics: array(string(), { since: 1, ignorable: true, default: [] }),
+        // The share of the client ids whose gateway this broker is, now and after `run`.
+        clientShare: float64({ since: 2, ignorable: true, default: 0 }),
+        plannedClientShare: float64({ since: 2, ignorable: true, default: 0 }),
+        isBusyGateway: bool({ since: 2, ignorable: true, default: false }),
       }),
       { default: [] },
     ),
-    // The topics whose clients use all brokers, because they were too much for one.
-    spreadTopics: array(string(), { since: 1, ignorable: true, default: [] }),
+    // Only release 0.8.0 fills this.
+    spreadTopics: array(string(), { since: 1, until: 1, ignorable: true, default: [] }),
   },
 })
 

@@ -84,6 +84,8 @@ export const describeHealth = api({
     ),
     /** Addresses that several brokers advertise, and that are not served as shared addresses. */
     addressProblems: array(string(), { tag: 4, default: [] }),
+    /** The brokers that are gateways of kafkajs clients. */
+    gatewayIds: array(int32(), { tag: 5, default: [] }),
   },
 })
 

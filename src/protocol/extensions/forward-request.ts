@@ -1,18 +1,6 @@
 /** ForwardRequest (1021): a broker passes on a request that a client has sent to a gateway or a shared address, for another node to serve. */
-import {
-  array,
-  bool,
-  bytes,
-  float64,
-  int16,
-  int32,
-  int64,
-  string,
-  struct,
-  type Value,
-} from '../schema/field.ts'
+import { array, bytes, float64, int16, int32, int64, string, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
-import { clientIdentity } from './groups/read-positions.ts'
 
 export const forwardRequest = api({
   key: 1_021,
@@ -46,32 +34,3 @@ export const forwardRequest = api({
 
 export type ForwardEnvelope = Value<typeof forwardRequest.request>
 export type ForwardedResponse = Value<typeof forwardRequest.response>
-
-/** ReleaseClients (1030): whether these clients use this broker as their gateway, and must go on doing so. */
-export const releaseClients = api({
-  key: 1_030,
-  name: 'ReleaseClients',
-  versions: [0, 0],
-  flexibleSince: 0,
-  listeners: ['broker'],
-  request: {
-    clients: array(
-      struct({
-        ...clientIdentity,
-        topics: array(string()),
-        // The client belongs elsewhere, so the broker waits a moment for it to go quiet.
-        mayLeave: bool(),
-        // The client may be given another gateway, so the broker responds to its waiting fetches.
-        endsFetches: bool(),
-        // Clients with this id are at several brokers.
-        isSplit: bool(),
-      }),
-    ),
-  },
-  // In the order of the request.
-  response: { errorCode: int16(), results: array(struct({ isStaying: bool(), isJoining: bool() })) },
-})
-
-export type ReleaseClientsResponse = Value<typeof releaseClients.response>
-export type ClientUse = ReleaseClientsResponse['results'][number]
-export type ReleasedClient = Value<typeof releaseClients.request>['clients'][number]

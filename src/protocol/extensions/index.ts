@@ -14,7 +14,7 @@ import { completeReassignment } from './complete-reassignment.ts'
 import { describeHealth } from './describe-health.ts'
 import { describeLogins } from './describe-logins.ts'
 import { explain } from './explain.ts'
-import { forwardRequest, releaseClients } from './forward-request.ts'
+import { forwardRequest } from './forward-request.ts'
 import { absentMembers } from './groups/absent-members.ts'
 import { isolateRecord, moveGroup, pauseGroup } from './groups/group-holds.ts'
 import { describeLag, readBacklog } from './groups/group-lag.ts'
@@ -57,7 +57,6 @@ export const extensionApis = [
   readPositions,
   reportPositions,
   reportWork,
-  releaseClients,
   moveGroup,
   pauseGroup,
   isolateRecord,

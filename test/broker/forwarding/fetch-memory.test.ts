@@ -19,7 +19,7 @@ function spyOn(prototype, method: string) {
 
 /** Node 4 has no replica. The consumer waits there at the end of all partitions. */
 async function waitingConsumer(request = {}) {
-  const cluster = await forwardingCluster({ extraBrokers: 1, defaultClientId: 'shop' })
+  const cluster = await forwardingCluster({ extraBrokers: 1 })
   const responses = spyOn(RemotePartition.prototype, 'onResponse')
   const polling = cluster.connect(4).poll({ 0: 0, 1: 0, 2: 0 }, request)
   await cluster.simulation.pass(100)

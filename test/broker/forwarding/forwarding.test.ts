@@ -97,9 +97,9 @@ it('waits for the election after the crash of another broker', async () => {
   expect(results.sort()).toEqual([0, 1])
 })
 
-describe.each([1, 2])('below the min ISR, through broker %i', (via) => {
-  const defaultClientId = via === 1 ? 'app' : 'web'
-  const start = () => forwardingCluster({ defaultClientId, configs: { 'min.insync.replicas': 3 } })
+describe.each([1, 4])('below the min ISR, through broker %i', (via) => {
+  const start = () =>
+    forwardingCluster({ extraBrokers: via === 4 ? 1 : 0, configs: { 'min.insync.replicas': 3 } })
 
   it('waits for the replica, and does not append again what it has appended', async () => {
     const { connect, simulation, run, read } = await start()

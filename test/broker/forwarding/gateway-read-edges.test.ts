@@ -2,7 +2,7 @@
 import { afterEach, expect, it, vi } from 'vitest'
 import { LeaderFetch } from '../../../src/broker/forwarding/leader-fetch.ts'
 import { RemotePartition } from '../../../src/broker/forwarding/remote-partition.ts'
-import { forwardingCluster } from './support.ts'
+import { forwardingCluster, TOPIC } from './support.ts'
 
 afterEach(() => vi.restoreAllMocks())
 
@@ -20,18 +20,22 @@ it('requests about one response from each leader if no second batch fits', async
 })
 
 it('hides a move of the leader from a waiting fetch', async () => {
-  const { connect, run, move, simulation, controller } = await forwardingCluster({ extraBrokers: 1 })
+  const { connect, run, admin, simulation, controller } = await forwardingCluster({
+    extraBrokers: 1,
+  })
   const controllerId = await controller()
   const leaderId = (controllerId % 3) + 1
   const partition = leaderId - 1
-  const polling = connect(4, 'shop').poll({ [partition]: 0 }, { maxWaitMs: 20_000 })
+  const polling = connect(4).poll({ [partition]: 0 }, { maxWaitMs: 20_000 })
   await simulation.pass(100)
   // The old leader knows of the move before the gateway does.
   simulation.links.cut(`node-${controllerId}`, 'node-4')
-  await move([controllerId], partition)
+  const moving = admin.alterReassignments([{ topic: TOPIC, partition, replicas: [controllerId] }])
+  await simulation.pass(500)
   await run(connect(controllerId).send('<a>', { partition }))
   simulation.links.heal()
   expect(await run(polling)).toEqual({ [partition]: ['a'] })
+  await run(moving)
 })
 
 it('reads from the leader for a consumer in its rack if it has no replica', async () => {
@@ -43,7 +47,7 @@ it('reads from the leader for a consumer in its rack if it has no replica', asyn
 
 it('stops reading for a consumer that disconnects while a leader is silent', async () => {
   const { connect, run, simulation } = await forwardingCluster({ extraBrokers: 1 })
-  const consumer = connect(4, 'shop')
+  const consumer = connect(4)
   await run(consumer.send('<a>'))
   simulation.links.cut('node-2', 'node-4')
   const polling = consumer.poll({ 0: 0, 1: 0, 2: 0 }, { minBytes: 100_000 }).catch(String)

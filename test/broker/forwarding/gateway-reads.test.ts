@@ -14,7 +14,7 @@ const NOT_LEADER = 'NOT_LEADER_OR_FOLLOWER'
 const START = { 0: 0, 1: 0, 2: 0 }
 const NOTHING = { 0: [], 1: [], 2: [] }
 
-/** Node 4 has no replica, and is the gateway of `shop`. */
+/** Node 4 has no replica, and is the gateway of `app`. */
 async function gatewayCluster(options = {}) {
   const cluster = await forwardingCluster({ extraBrokers: 1, ...options })
   const write = (partition: number, value: string, sizeBytes = 0) =>
@@ -43,7 +43,7 @@ const highWatermarks = ({ lastFetch }) =>
 
 describe.each([
   ['a follower', 1, 'app'],
-  ['no replica', 4, 'shop'],
+  ['no replica', 4, 'app'],
 ])('with %s', (_name, node, clientId) => {
   it("reports the leaders' ends, and an offset beyond them", async () => {
     const { connect, run, write } = await gatewayCluster()
@@ -94,7 +94,7 @@ describe.each([
 
 it('leaves the requests of newer clients to Kafka’s rules', async () => {
   const { connect, run } = await gatewayCluster()
-  const named = connect(4, 'shop')
+  const named = connect(4)
   const poll = (connection, options) => run(connection.poll({ 0: 0 }, { maxWaitMs: 0, ...options }))
   await run(named.request(apiVersions, 3, { clientSoftwareName: 'sarama', clientSoftwareVersion: '1' }))
   expect(await run(named.leaders())).toEqual([1, 2, 3])
@@ -164,7 +164,7 @@ it.each([10, 3 * FORWARDED_FETCH_HOLD_MS])(
 
 it('serves an incremental fetch session', async () => {
   const { connect, run, write } = await gatewayCluster()
-  const connection = connect(4, 'shop')
+  const connection = connect(4)
   await run(connection.poll(START, { version: 8, maxWaitMs: 0, sessionEpoch: 0 }))
   const session = { version: 8, sessionId: connection.lastFetch.sessionId }
   await write(1, 'a')
@@ -176,7 +176,7 @@ it('serves an incremental fetch session', async () => {
 it('passes on aborted transactions and the last stable offset', async () => {
   const { connect, run, transactional } = await gatewayCluster()
   const { batch, begin, end } = await transactional()
-  const connection = connect(4, 'shop')
+  const connection = connect(4)
   await run(begin())
   await run(connection.send('<a>', { ...batch, baseSequence: 0 }))
   expect(await run(connection.poll({ 0: 0 }, { isolationLevel: 1, maxWaitMs: 0 }))).toEqual({ 0: [] })
@@ -221,7 +221,7 @@ it('reads on while a partition has no leader, and reports that only where a refr
 
 it('reads the other partitions while a leader is silent', async () => {
   const { connect, run, write, simulation, timed } = await gatewayCluster()
-  const connection = connect(4, 'shop')
+  const connection = connect(4)
   await write(0, 'a')
   simulation.links.cut('node-2', 'node-4')
   const first = await timed(connection.poll(START))
@@ -230,12 +230,15 @@ it('reads the other partitions while a leader is silent', async () => {
   expect(await run(connection.poll({ ...START, 0: 1 }, { maxWaitMs: 0 }))).toEqual(NOTHING)
 
   // No later fetch waits for that leader, also after the request has timed out.
+  const results = []
   for (let count = 0; count < 30; count++) {
     const { result, ms } = await timed(connection.poll(START))
-    expect(result[0]).toEqual(['a'])
+    results.push(result[0])
     expect(ms).toBeLessThan(50)
     await simulation.pass(500)
   }
+  // Once the broken link has been reported, the consumer is sent to another gateway.
+  expect(results.filter((result) => String(result) !== 'a')).toEqual(['REBALANCE_IN_PROGRESS', NOT_LEADER])
 })
 
 it("reads its own replica only for a consumer in its rack, and only at that replica's offsets", async () => {

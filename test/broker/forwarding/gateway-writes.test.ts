@@ -13,7 +13,7 @@ describe('the view', () => {
     const { connect, run } = await forwardingCluster()
     for (const node of [1, 2, 3])
       for (const allowAutoTopicCreation of [true, false])
-        expect(await run(connect(node, 'shop').leaders({ allowAutoTopicCreation }))).toEqual([3, 3, 3])
+        expect(await run(connect(node, 'shop').leaders({ allowAutoTopicCreation }))).toEqual([1, 1, 1])
   })
 
   it.each([{ version: 5 }, { version: 7 }, { topics: null }])(
@@ -111,8 +111,8 @@ describe('kills', () => {
     const cluster = await forwardingCluster({ extraBrokers: 1 })
     const options = { phase: 'faults', pauseMsMax: 40 }
     const applications = [
+      await cluster.application({ ...options, name: 'app', hasKeys: true }),
       await cluster.application({ ...options, name: 'shop', hasKeys: true }),
-      await cluster.application({ ...options, name: 'legacy', hasKeys: true }),
       await cluster.application({ ...options, name: 'web', idempotent: false, concurrency: 3 }),
     ]
     await killEach(cluster)
@@ -177,19 +177,19 @@ describe('a partition without a leader', () => {
 
 it('a gateway that cannot reach a leader sends its producers to another', async () => {
   const { connect, simulation, run, timed } = await forwardingCluster({ extraBrokers: 1 })
-  const connection = connect(4, 'shop')
+  const connection = connect(4)
   await run(connection.send('a'))
   for (const other of ['node-1', 'node-2', 'node-3']) simulation.links.cut('node-4', other)
   const { result, ms } = await timed(connection.send('b').catch(({ kind }) => kind))
   expect(result).toBeTypeOf('string')
   expect(ms).toBeLessThan(14_000)
-  expect(await run(connect(1, 'shop').leaders())).toEqual([3, 3, 3])
+  expect(await run(connect(1).leaders())).not.toContain(4)
 })
 
 it('a gateway keeps forwarding when its disk hangs', async () => {
   const { simulation, application } = await forwardingCluster()
   const running = await application({ concurrency: 3, pauseMsMax: 200 })
-  simulation.node(3).hangDisk(SYNCS)
+  simulation.node(1).hangDisk(SYNCS)
   await simulation.pass(15_000)
   expect(await running.stop()).toEqual([])
 })

@@ -24,7 +24,7 @@ export const TOPIC = 'legacy'
 /** The tests' values are `<text>`, with optional padding. */
 const valuesOf = (records) => [...String(records ?? '').matchAll(/<(\w+)>/g)].map(([, value]) => value)
 
-/** Node N leads partition N - 1. Node 1 is the gateway of the client id `app`, node 2 that of `web`, and the last node that of `shop`. */
+/** Node N leads partition N - 1. Node 1 is the gateway of three brokers. Of four, it is that of the client id `shop`, and node 4 that of `app`. */
 export async function forwardingCluster({
   settings = {},
   configs = {},

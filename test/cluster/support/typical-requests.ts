@@ -13,7 +13,7 @@ import { checkNode } from '../../../src/protocol/extensions/check-node.ts'
 import { describeHealth } from '../../../src/protocol/extensions/describe-health.ts'
 import { describeLogins } from '../../../src/protocol/extensions/describe-logins.ts'
 import { explain } from '../../../src/protocol/extensions/explain.ts'
-import { forwardRequest, releaseClients } from '../../../src/protocol/extensions/forward-request.ts'
+import { forwardRequest } from '../../../src/protocol/extensions/forward-request.ts'
 import { absentMembers } from '../../../src/protocol/extensions/groups/absent-members.ts'
 import { isolateRecord, moveGroup, pauseGroup } from '../../../src/protocol/extensions/groups/group-holds.ts'
 import { describeLag, readBacklog } from '../../../src/protocol/extensions/groups/group-lag.ts'
@@ -240,7 +240,6 @@ const adminRequests: readonly TypicalRequest[] = [
   typical(checkNode, () => ({})),
   typical(describeLag, () => ({ groupId: null })),
   typical(readBacklog, (_version, { topic }) => ({ positions: [{ topic, partition: 0, offset: 0n }] })),
-  typical(releaseClients, () => ({ clients: [] })),
   typical(readPositions, () => ({ clients: [] })),
   typical(reportPositions, () => ({ groupId: 'g', memberId: 'm', positions: [] })),
   typical(pauseGroup, () => ({ groupId: 'g', topics: [], isPaused: false, durationMs: -1n })),

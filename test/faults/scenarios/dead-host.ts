@@ -18,10 +18,11 @@ import { NodeNetworks } from '../support/node-networks.ts'
 import { conclude, numberArgument, pause } from '../support/script.ts'
 
 const TOPIC = 'orders'
-const PARTITIONS = 6
-const NODES = [1, 2, 3]
+const PARTITIONS = 8
+/** With three, every client would have the same gateway. */
+const NODES = [1, 2, 3, 4]
 const DEAD = 1
-const CLIENT_HOSTS = { defaults: 4, tuned: 5 }
+const CLIENT_HOSTS = { defaults: 5, tuned: 6 }
 const TUNED_WAIT_S_MAX = 120
 /** What the dead host is to each client, besides the leader of two partitions. */
 const ROLES = {
@@ -33,7 +34,7 @@ const ROLES = {
   'consumer, its coordinator': { isCoordinator: true },
 }
 
-const links = new NodeNetworks(5)
+const links = new NodeNetworks(6)
 const places = NODES.map((node) => ({ host: links.hostOf(node), launcher: links.launcherOf(node) }))
 const cluster = await BrokerCluster.start({ nodes: NODES.length, places })
 const client = new Client({ bootstrap: cluster.bootstrap })
@@ -94,7 +95,7 @@ try {
   connection.close()
   await until('Every client runs', 120_000, () => progress.size === 2 * Object.keys(ROLES).length)
 
-  links.cut(DEAD, [2, 3, ...Object.values(CLIENT_HOSTS)], ['in', 'out'])
+  links.cut(DEAD, [2, 3, 4, ...Object.values(CLIENT_HOSTS)], ['in', 'out'])
   await cluster.kill(DEAD)
   await pause(numberArgument('seconds', 420) * 1_000)
 

@@ -24,6 +24,7 @@ tests:
       - { series: 'sluice_log_directory_usable_bytes{job="s",instance="a"}', values: 10x60 }
       - { series: 'sluice_log_directory_total_bytes{job="s",instance="a"}', values: 100x60 }
       - { series: 'kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent{job="s",instance="a"}', values: 0.05x60 }
+      - { series: 'sluice_gateway_too_busy{job="s",instance="a"}', values: 1x60 }
       - { series: 'sluice_usage_unwritten_pages{job="s",instance="a"}', values: 2x60 }
       - { series: 'sluice_producer_state_delayed_writes_total{job="s",instance="a"}', values: 0+9x60 }
       - { series: 'sluice_backup_overdue{job="s",instance="a"}', values: 1x60 }
@@ -52,6 +53,7 @@ tests:
           - { labels: '{alertname="SluiceDiskFilling"}', value: 1 }
           - { labels: '{alertname="SluiceConsumerStalled"}', value: 1 }
           - { labels: '{alertname="SluiceEventLoopSaturated"}', value: 1 }
+          - { labels: '{alertname="SluiceGatewayTooBusy"}', value: 1 }
           - { labels: '{alertname="SluiceBackupOverdue"}', value: 1 }
           - { labels: '{alertname="SluiceBackupDamaged"}', value: 1 }
           - { labels: '{alertname="SluiceBucketConflict"}', value: 1 }

@@ -1,5 +1,8 @@
 /** The findings of doctor and health about machines, the quorum, clients and backups. */
 import assert from 'node:assert/strict'
+import { produce } from '../../../src/protocol/messages/produce.ts'
+import { buildBatch } from '../../../src/protocol/records/builder.ts'
+import { KafkajsConnection } from '../../../src/simulation/workload/kafkajs/connection.ts'
 import type { Case } from '../follow.ts'
 import { NODES } from '../stage.ts'
 
@@ -70,7 +73,35 @@ function starredAcl(permission: 'allow' | 'deny'): Case {
   }
 }
 
+/** A kafkajs client keeps writing through node 1. */
+const busyGateway: Case = {
+  covers: ['too busy as the gateway'],
+  on: ['simulated'],
+  async cause(stage) {
+    await stage.createTopic()
+    const { world } = stage.simulation.client('app')
+    const connection = new KafkajsConnection(world, 'app', { host: 'node-1', port: 9092 })
+    const records = buildBatch([{ key: null, value: null, timestampMs: stage.nowMs }], {
+      compression: 'none',
+    })
+    const topicData = [{ name: stage.topic, partitionData: [{ index: 0, records }] }]
+    stage.node(1).busyShare = 1
+    for (let second = 0; second < 36; second++) {
+      await stage.settled(connection.request(produce, 7, { acks: -1, timeoutMs: 5_000, topicData }))
+      await stage.pass(1_000)
+    }
+  },
+  report: 'doctor',
+  finding: /too busy as the gateway/,
+  remedy: /run: (sluice cluster balance --execute)/,
+  async follow(stage, [command]) {
+    assert.match(await stage.run(command), /moves 67 % of the kafkajs client ids/)
+    assert.match(await stage.run('sluice cluster balance'), /33 % on broker 3/)
+  },
+}
+
 export const doctorClusterCases: Record<string, Case> = {
+  'a gateway that is too busy': busyGateway,
   'a DENY with a star': starredAcl('deny'),
   'an ALLOW with a star': starredAcl('allow'),
   'a quota with a star': {

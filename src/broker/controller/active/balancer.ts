@@ -35,7 +35,6 @@ export interface Proposal {
   /** What the plan is based on. */
   readonly image: ClusterQuorum['image']
   readonly loads: ClusterFacts['loads']
-  readonly work: ReadonlyMap<number, BrokerWork>
 }
 
 /** The state of one term as the active controller. */
@@ -78,6 +77,12 @@ export class Balancer {
     return this.#settings.boolean('balancer.enable')
   }
 
+  /** By broker id. Empty unless this node is the active controller. */
+  get work(): ReadonlyMap<number, BrokerWork> {
+    const intervalMs = this.#settings.number('balancer.interval.ms')
+    return this.#term?.gatherer.history.current(this.#world.clock.monotonicMs(), intervalMs) ?? new Map()
+  }
+
   onReport(report: ReportLoadRequest): void {
     this.#term?.watch.onReport(report)
   }
@@ -118,11 +123,7 @@ export class Balancer {
     })
     // A new plan may stop short of the one that is being executed, because it only starts above the tolerance.
     const moves = term.moves.length > 0 ? term.moves : plan.moves
-    const work = term.gatherer.history.current(
-      this.#world.clock.monotonicMs(),
-      this.#settings.number('balancer.interval.ms'),
-    )
-    return { plan: { ...plan, moves }, obstacles, image, loads: facts.loads, work }
+    return { plan: { ...plan, moves }, obstacles, image, loads: facts.loads }
   }
 
   #observe(watch: ClusterWatch): Observations {
@@ -189,17 +190,9 @@ export class Balancer {
   }
 
   async #maybeGather({ watch, gatherer }: Term): Promise<void> {
-    if (!this.#settings.boolean('auto.leader.rebalance.enable')) return await gatherer.spreadByClient()
-    if (!this.isEnabled) return
-    const { lostBrokers } = this.#observe(watch)
-    if (watch.obstacles(this.#quorum.image, lostBrokers).length > 0) return
-    await gatherer.run({
-      node: this.#node,
-      lostBrokers,
-      movesLeaders: true,
-      intervalMs: this.#settings.number('balancer.interval.ms'),
-      brokersChangedMs: watch.changedMs,
-    })
+    if (!this.isEnabled || !this.#settings.boolean('auto.leader.rebalance.enable')) return
+    const facts = { node: this.#node, lostBrokers: this.#observe(watch).lostBrokers, movesLeaders: true }
+    await gatherer.run(facts, this.#settings.number('balancer.interval.ms'))
   }
 
   async #step(term: Term, endsRequest: boolean): Promise<void> {

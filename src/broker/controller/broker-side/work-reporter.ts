@@ -1,5 +1,11 @@
 /** Counts the work that each topic's clients bring to this broker, and reports it to the controller. */
-import { NO_WORK, totalOf, workReportIntervalMs } from '../../../coordination/balancer/work-history.ts'
+import { isBusyGateway } from '../../../coordination/balancer/client-spread.ts'
+import {
+  NO_WORK,
+  totalOf,
+  WorkHistory,
+  workReportIntervalMs,
+} from '../../../coordination/balancer/work-history.ts'
 import type { MetadataImage } from '../../../coordination/metadata/image/image.ts'
 import {
   type ReportWorkRequest,
@@ -7,6 +13,7 @@ import {
   type TopicWork,
 } from '../../../protocol/extensions/report-load.ts'
 import type { Timer } from '../../../runtime/clock.ts'
+import type { MetricsRegistry } from '../../../runtime/metrics/metrics.ts'
 import type { World } from '../../../runtime/world.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { ControllerCommand } from '../commands/command.ts'
@@ -33,6 +40,7 @@ export const reportWorkCommand: ControllerCommand<
 interface Services {
   readonly world: Pick<World, 'clock' | 'busyMs'>
   readonly config: { readonly nodeId: number }
+  readonly metrics: MetricsRegistry
   readonly settings: Pick<Settings, 'number'>
   readonly quorum: { readonly image: MetadataImage }
 }
@@ -44,6 +52,8 @@ export class WorkReporter {
   readonly #controller: Pick<Controller, 'call'>
   /** Since the last report, by topic id. */
   readonly #counts = new Map<string, Counts>()
+  /** This broker's own reports. */
+  readonly #history = new WorkHistory()
   #last: { readonly atMs: number; readonly busyMs: number }
   #timer: Timer
 
@@ -52,6 +62,17 @@ export class WorkReporter {
     this.#controller = controller
     this.#last = this.#sample()
     this.#timer = this.#schedule()
+    services.metrics.gauge(
+      'sluice_gateway_too_busy',
+      '1 if this broker has no room, mostly because of kafkajs clients that other brokers could take.',
+      () => Number(this.isBusyGateway),
+    )
+  }
+
+  get isBusyGateway(): boolean {
+    const { world, config, settings, quorum } = this.#services
+    const work = this.#history.current(world.clock.monotonicMs(), settings.number('balancer.interval.ms'))
+    return isBusyGateway(quorum.image, config.nodeId, work)
   }
 
   /** Call once for each topic of a client's request that has written or read records. `name` is empty if only the id is known. */
@@ -76,7 +97,9 @@ export class WorkReporter {
     const { world, settings } = this.#services
     return world.clock.schedule(workReportIntervalMs(settings.number('balancer.interval.ms')), () => {
       this.#timer = this.#schedule()
-      void this.#controller.call(reportWorkCommand, 0, this.#takeReport())
+      const report = this.#takeReport()
+      this.#history.onReport(report, world.clock.monotonicMs())
+      void this.#controller.call(reportWorkCommand, 0, report)
     })
   }
 

@@ -27,7 +27,6 @@ import type { MissedRecords } from '../../fetch/missed-records.ts'
 import type { ClientReads } from '../../fetch/reads/client-reads.ts'
 import type { Refetches } from '../../fetch/refetches.ts'
 import type { Gateway } from '../../forwarding/gateway.ts'
-import type { GatewayChanges } from '../../forwarding/gateway-change.ts'
 import type { LateCopies } from '../../forwarding/late-copies.ts'
 import type { LegacyProducers } from '../../forwarding/legacy-producers.ts'
 import type { Router } from '../../forwarding/router.ts'
@@ -84,7 +83,6 @@ export interface BrokerServices {
   readonly groups: GroupCoordinators
   readonly absentMembers: AbsentMembers
   readonly disconnectedMembers: DisconnectedMembers
-  readonly gatewayChanges: GatewayChanges
   readonly work: WorkReporter
   readonly boundsConnections: ReusedConnections
   readonly clientReads: ClientReads

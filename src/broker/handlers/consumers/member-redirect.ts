@@ -7,7 +7,7 @@
  *   only its partitions and follows a pause: it backs off, while other consumers fetch again at once.
  * - **A member of a rebalancing group** learns of that from a heartbeat, and then waits for its sleeping fetchers. Its fetch must read
  *   all its partitions, so that no handler is running, and from the group's offsets, so that the rejoin repeats nothing.
- * - **A member whose gateway is stopping** would lose its connection during a fetch.
+ * - **A member whose gateway has changed** would otherwise lose its connection during a fetch, or refresh its metadata during a handler.
  *
  * Two errors make it join. After REBALANCE_IN_PROGRESS it waits for its other fetchers, which behind a gateway sleep for up to 5 s,
  * and emits REBALANCING. After NOT_LEADER_OR_FOLLOWER it refreshes its metadata and joins at once. But if that refresh, or a lost
@@ -31,15 +31,19 @@ import type { Call } from '../../requests/call.ts'
 import type { RequestContext, RequestInterceptor } from '../../requests/interceptor.ts'
 import { errorResponses } from '../common/error-responses.ts'
 import type { BrokerServices } from '../common/services.ts'
-import { identityOf } from '../groups/read-positions.ts'
 
 /** A shorter time between a fetch response and the next fetch is no back-off. kafkajs backs off for at least 240 ms by default. */
 const MEMBER_REDIRECT_PAUSE_MS_MIN = 100
 const NO_SESSION_EPOCH = -1
 /** The default of `metadataMaxAge`, after which a client has the present list of brokers. */
 const METADATA_AGE_MS_MAX = 300_000
+/**
+ * The first error makes the member stop its fetchers and join, but only the group's leader then refreshes its metadata. Any other
+ * member fetches here again at once. The second error makes it refresh while its fetcher for the new gateway has just begun to sleep.
+ */
+const GATEWAY_CHANGE_CODES = [errorCode.REBALANCE_IN_PROGRESS, errorCode.NOT_LEADER_OR_FOLLOWER]
 
-type Services = Pick<BrokerServices, 'world' | 'gateway' | 'gatewayChanges' | 'absentMembers' | 'clientReads'>
+type Services = Pick<BrokerServices, 'world' | 'gateway' | 'absentMembers' | 'clientReads'>
 
 /** Offsets that hold only transaction markers. kafkajs moves past them without a commit. */
 interface Markers {
@@ -209,10 +213,12 @@ export class MemberRedirect implements RequestInterceptor {
 
   /** Returns the error that makes the fetch's member join, or 0. */
   #takeRedirect(call: RequestContext, fetcher: Fetcher, mayBeLost: boolean): number {
-    const { gateway, gatewayChanges, world } = this.#services
+    const { gateway, world } = this.#services
     const hasSleepers = call.connection.view === 'gateway' && gateway.isForwarding
     if (hasSleepers && gateway.isStopping && !call.connection.isDirect && gateway.hasSuccessorFor(call))
       return errorCode.REBALANCE_IN_PROGRESS
+    const refusal = gateway.takeRefusal('Fetch', call, GATEWAY_CHANGE_CODES)
+    if (refusal !== 0) return refusal
 
     const members = this.#takeAbsences(call, fetcher, mayBeLost)
     if (members.length === 0) return 0
@@ -220,9 +226,7 @@ export class MemberRedirect implements RequestInterceptor {
     const knowsBrokers =
       count === fetcher.brokerChangeCount || world.clock.monotonicMs() - lastMs > METADATA_AGE_MS_MAX
     const isQuick = hasSleepers && knowsBrokers && members.every((member) => 'positions' in member)
-    return isQuick && !gatewayChanges.isSplit(identityOf(call))
-      ? errorCode.NOT_LEADER_OR_FOLLOWER
-      : errorCode.REBALANCE_IN_PROGRESS
+    return isQuick ? errorCode.NOT_LEADER_OR_FOLLOWER : errorCode.REBALANCE_IN_PROGRESS
   }
 
   /** Returns the absent members that the fetch may belong to, if one has a redirect left, and counts that. */

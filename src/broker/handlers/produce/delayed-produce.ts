@@ -28,6 +28,8 @@ const ACKS_NONE_TIMEOUT_MS_MIN = 1_000
 const ACKS_ONE_TIMEOUT_MS_MIN = 10_000
 /** From this version a write adds its partition to the transaction (KIP-890). */
 const FIRST_VERSION_THAT_ADDS_PARTITIONS = 12
+/** kafkajs refreshes its metadata after this error, and repeats the send at its new gateway. */
+const GATEWAY_CHANGE_CODES = [errorCode.NOT_LEADER_OR_FOLLOWER]
 const NO_RECORDS = Buffer.alloc(0)
 
 export class DelayedProduce implements LegacyRequest, PendingProduce {
@@ -81,7 +83,7 @@ export class DelayedProduce implements LegacyRequest, PendingProduce {
 
   get hasOtherGateway(): boolean {
     const { gateway } = this.call.broker
-    return gateway.isForwarding && !gateway.isChosenFor(this.call, this.#request.topicData[0]?.name)
+    return gateway.isForwarding && !gateway.isChosenFor(this.call)
   }
 
   get #timeoutMs(): number {
@@ -179,12 +181,13 @@ export class DelayedProduce implements LegacyRequest, PendingProduce {
     const nowMs = broker.world.clock.monotonicMs()
     this.retainFrame()
     this.#pendingSlot = producer.onProduce(this, nowMs)
-    producer.lastTopic = this.#request.topicData[0]?.name ?? ''
     this.deadlineMs = nowMs + this.#timeoutMs
 
     this.#isRefused =
       this.acks !== ACKS_NONE &&
-      (broker.legacyProducers.refuses(producer.connection) || this.#needsOfflinePartition())
+      (broker.legacyProducers.refuses(producer.connection) ||
+        broker.gateway.takeRefusal('Produce', this.call, GATEWAY_CHANGE_CODES) !== 0 ||
+        this.#needsOfflinePartition())
   }
 
   /**

@@ -189,7 +189,6 @@ export const ROUTES: Readonly<Record<string, Route>> = {
   // Only brokers send these.
   AbsentMembers: nowhere,
   BackupStep: nowhere,
-  ReleaseClients: nowhere,
   ForwardRequest: nowhere,
   ReadBacklog: nowhere,
   ReadPositions: nowhere,

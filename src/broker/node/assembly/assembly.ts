@@ -29,7 +29,6 @@ import { MissedRecords } from '../../fetch/missed-records.ts'
 import { ClientReads } from '../../fetch/reads/client-reads.ts'
 import { Refetches } from '../../fetch/refetches.ts'
 import { Gateway } from '../../forwarding/gateway.ts'
-import { GatewayChanges } from '../../forwarding/gateway-change.ts'
 import { LateCopies } from '../../forwarding/late-copies.ts'
 import { LegacyProducers } from '../../forwarding/legacy-producers.ts'
 import { Router } from '../../forwarding/router.ts'
@@ -209,7 +208,6 @@ function closeServices(services: BrokerServices): void {
     services.readQueries,
     services.clientReads,
     services.router,
-    services.gatewayChanges,
     services.work,
     services.shareLeaders,
     services.shares,
@@ -241,12 +239,11 @@ function peerConnector(
 function createForwarding(
   { world, metrics }: NodeContext,
   services: () => BrokerServices,
-): Pick<BrokerServices, 'router' | 'lateCopies' | 'gateway' | 'gatewayChanges' | 'legacyProducers'> {
+): Pick<BrokerServices, 'router' | 'lateCopies' | 'gateway' | 'legacyProducers'> {
   return {
     router: new Router(services),
     lateCopies: new LateCopies(world.clock),
     gateway: new Gateway(services),
-    gatewayChanges: new GatewayChanges(services),
     legacyProducers: new LegacyProducers(services, world, metrics),
   }
 }

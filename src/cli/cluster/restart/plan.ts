@@ -66,17 +66,22 @@ export function planRestart(
 }
 
 /**
- * A node that is down goes first, because the others may not be safe to stop without it. The active controller goes last, so
- * that the quorum holds a single election.
+ * A node that is down goes first, because the others may not be safe to stop without it. A gateway goes last, so that its clients move
+ * only once. Among equals the active controller goes last, so that the quorum holds as few elections as possible.
  */
 export function inRestartOrder(
   steps: readonly RestartStep[],
-  nodes: readonly NodeHealth[],
+  { nodes, gatewayIds }: Pick<DescribeHealthResponse, 'nodes' | 'gatewayIds'>,
   controllerId: number,
 ): RestartStep[] {
-  const rankOf = ({ id }: RestartStep): number => {
-    if (id === controllerId) return 2
-    return nodes.some(({ nodeId, isUp }) => nodeId === id && isUp) ? 1 : 0
-  }
-  return steps.toSorted((a, b) => rankOf(a) - rankOf(b) || a.id - b.id)
+  const isUp = ({ id }: RestartStep): boolean =>
+    id === controllerId || nodes.some((node) => node.nodeId === id && node.isUp)
+  const isGateway = ({ nodeIds }: RestartStep): boolean => nodeIds.some((id) => gatewayIds.includes(id))
+  return steps.toSorted(
+    (a, b) =>
+      Number(isUp(a)) - Number(isUp(b)) ||
+      Number(isGateway(a)) - Number(isGateway(b)) ||
+      Number(a.id === controllerId) - Number(b.id === controllerId) ||
+      a.id - b.id,
+  )
 }

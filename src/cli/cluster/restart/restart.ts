@@ -42,7 +42,8 @@ async function fetchPlan(
   cluster: Cluster,
   { run, only }: RestartFlags,
 ): Promise<{ steps: RestartStep[]; nodes: readonly NodeHealth[]; bootstrap: string }> {
-  const { nodes } = await cluster.retrying(() => clusterHealth(cluster, HEALTH_TIMEOUT_MS, 'always'))
+  const health = await cluster.retrying(() => clusterHealth(cluster, HEALTH_TIMEOUT_MS, 'always'))
+  const { nodes } = health
   const { quorum, nodes: voters } = await withQuorum(terminal, cluster, () => quorumOf(cluster))
 
   // A voter that is also a broker keeps the host that it advertises to this client.
@@ -55,7 +56,7 @@ async function fetchPlan(
   const brokers = await describeBrokers(cluster)
   for (const { brokerId, host } of brokers) hosts.set(brokerId, host)
 
-  const steps = inRestartOrder(planRestart(nodes, hosts, run, only), nodes, quorum.leaderId)
+  const steps = inRestartOrder(planRestart(nodes, hosts, run, only), health, quorum.leaderId)
   const bootstrap = brokers.map(formatAddress).join()
   return { steps, nodes, bootstrap }
 }

@@ -115,7 +115,7 @@ export class RollingRestart {
       const health = await clusterHealth(this.#cluster, HEALTH_TIMEOUT_MS, 'always')
       if (health.quorumProblem !== null) return health.quorumProblem
       const { quorum } = await quorumOf(this.#cluster)
-      this.#pending = inRestartOrder(this.#pending, health.nodes, quorum.leaderId)
+      this.#pending = inRestartOrder(this.#pending, health, quorum.leaderId)
 
       const step = this.#pending[0] as RestartStep
       const watches = step.nodeIds.map((id) => new NodeWatch(this.#cluster, this.#lane, id))

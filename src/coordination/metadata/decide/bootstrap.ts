@@ -38,9 +38,6 @@ export function bootstrapRecords(
     .filter(({ level }) => level > 0)
     .map(({ name, level }) => ({ type: 'FeatureLevelRecord', value: { name, featureLevel: level } }))
   const keepsEligible = features.some(({ name, level }) => name === ELIGIBLE_LEADERS_FEATURE && level > 0)
-  const gathersLeaders = ['balancer.enable', 'auto.leader.rebalance.enable'].every(
-    (name) => node.statics.get(name)?.trim().toLowerCase() !== 'false',
-  )
   return [
     { type: 'BeginTransactionRecord', value: { name: 'Bootstrap records' } },
     ...levels,
@@ -50,7 +47,6 @@ export function bootstrapRecords(
       : []),
     ...firstUserRecords(emptyImage, initialUsers),
     ...flagRecords(emptyImage, 'default', true),
-    ...flagRecords(emptyImage, 'topic-gateways', gathersLeaders),
     { type: 'EndTransactionRecord', value: {} },
   ]
 }

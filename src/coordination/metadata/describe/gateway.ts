@@ -7,88 +7,33 @@
 import { formatAddress } from '../../../common/address.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import type { MetadataResponseInput } from '../../../protocol/messages/metadata.ts'
-import { type GatewayMark, gatewayMarkOf, hasFlag, isCreatedManually } from '../../balancer/marks.ts'
-import { javaHashCode } from '../../coordinator-partition.ts'
-import { hasImpairment, hasReplicaImpairment, impairmentsOf } from '../../health/impairments.ts'
-import type { MetadataImage } from '../image/image.ts'
+import { hasImpairment, impairmentsOf } from '../../health/impairments.ts'
+import { gatewayTable, NO_GATEWAY, slotOf, withSuccessors } from '../gateway-table.ts'
+import type { BrokerImage, MetadataImage } from '../image/image.ts'
 import { isActive } from '../partitions/new-partition.ts'
-
-export const NO_GATEWAY = -1
 
 export interface GatewayClient {
   readonly clientId: string | null
   readonly listenerName: string
-  /** Those that its Metadata request names. kafkajs names all that it has used, in a random order. */
-  readonly topics?: readonly string[]
 }
 
-/** MurmurHash3's finalizer, so that similar client ids get unrelated scores. */
-function score(clientHash: number, brokerId: number): number {
-  let hash = clientHash ^ Math.imul(brokerId, 0x9e3779b1)
-  hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b)
-  hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35)
-  return (hash ^ (hash >>> 16)) >>> 0
-}
-
-/** The client's topics that the balancer places, with the gateways that it has chosen. */
-export function placedTopics(
-  image: MetadataImage,
-  topics: readonly string[],
-): { readonly name: string; readonly mark: GatewayMark | null }[] {
-  if (!hasFlag(image, 'topic-gateways')) return []
-  return topics.flatMap((name) => {
-    const topicId = image.topicIds.get(name)
-    if (topicId === undefined) return { name, mark: null }
-    return isCreatedManually(image, topicId) ? [] : { name, mark: gatewayMarkOf(image, topicId) }
-  })
-}
-
-/**
- * The topic whose clients share this client's gateway, to which the leaders then come (`balancer/gathering.ts`). Null if its id decides.
- *
- * All clients rank topics alike, so no two follow each other's topics in a circle.
- */
-function decidingTopic(
-  image: MetadataImage,
-  topics: readonly string[],
-): ReturnType<typeof placedTopics>[number] | null {
-  const placed = placedTopics(image, topics)
-  if (placed.some(({ mark }) => mark?.kind === 'spread')) return null
-  const marked = placed.filter(({ mark }) => mark !== null)
-  const [first = null] = (marked.length > 0 ? marked : placed).sort((a, b) => (a.name < b.name ? -1 : 1))
-  return first
-}
-
-/** The brokers that may be a gateway. An impaired broker, or `avoidedId`, is the last resort. */
-export function gatewayCandidates(
-  image: MetadataImage,
-  listenerName: string,
-  avoidedId = NO_GATEWAY,
-): number[] {
-  const impairments = impairmentsOf(image)
-  const usable = [...image.brokers.values()]
-    .filter((broker) => isActive(broker) && broker.endPoints.some(({ name }) => name === listenerName))
-    .map(({ id }) => id)
-  const healthy = usable.filter((id) => id !== avoidedId && !hasReplicaImpairment(impairments, id))
-  return healthy.length > 0 ? healthy : usable
-}
-
-/**
- * Takes the broker that the balancer has chosen for the topic, and otherwise chooses by rendezvous hashing: all brokers agree, and a
- * broker that leaves moves only its own clients. The client's address is not part of the hash, because each broker may see another one.
- */
+/** The broker of the client's slot. If that is `avoidedId` or lacks the client's listener, the broker that would succeed it. */
 export function chooseGateway(
   image: MetadataImage,
-  { clientId, listenerName, topics = [] }: GatewayClient,
+  { clientId, listenerName }: GatewayClient,
   avoidedId = NO_GATEWAY,
 ): number {
-  const candidates = gatewayCandidates(image, listenerName, avoidedId)
-  const topic = decidingTopic(image, topics)
-  if (topic?.mark?.kind === 'broker' && candidates.includes(topic.mark.id)) return topic.mark.id
+  const isReachable = (broker: BrokerImage | undefined): boolean =>
+    broker !== undefined && isActive(broker) && broker.endPoints.some(({ name }) => name === listenerName)
+  const isUsable = (broker: BrokerImage | undefined): boolean =>
+    broker?.id !== avoidedId && isReachable(broker)
+  const table = gatewayTable(image)
+  const slot = slotOf(clientId)
+  const brokerId = table[slot] as number
+  if (isUsable(image.brokers.get(brokerId))) return brokerId
 
-  const hash = javaHashCode(topic?.name ?? clientId ?? '')
-  const [best] = candidates.sort((a, b) => score(hash, b) - score(hash, a))
-  return best ?? NO_GATEWAY
+  const successorId = withSuccessors(table, image, isUsable)[slot] as number
+  return isReachable(image.brokers.get(successorId)) ? successorId : NO_GATEWAY
 }
 
 /** kafkajs discards a whole response in which one partition has an error. `leaderId` replaces every leader, unless it is `NO_GATEWAY`. */

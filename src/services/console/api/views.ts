@@ -199,7 +199,11 @@ export const balancerView = s.object({
   isEnabled: s.boolean,
   isRequested: s.boolean,
   obstacles: strings,
-  places: s.described('Why the leaders are not spread evenly.', strings),
+  places: s.described('Which brokers are gateways, and why the leaders are not spread evenly.', strings),
+  clientMoves: s.described(
+    'What executing the plan does to running clients. Null if it moves none.',
+    stringOrNull,
+  ),
   runningCount: s.integer,
   plannedCount: s.integer,
   remainingBytes: s.integer,

@@ -3,7 +3,7 @@
 import { sum } from '../../../admin-tools/partial-results.ts'
 import type { QuorumReplica } from '../../../client/index.ts'
 import { Admin, type Cluster, callBalancer } from '../../../client/internal.ts'
-import { describePlaces } from '../../../common/reports/topic-places.ts'
+import { describeClientMoves, describePlaces } from '../../../common/reports/topic-places.ts'
 import { backup } from '../../../protocol/extensions/backup.ts'
 import { type BalanceResponse, balance } from '../../../protocol/extensions/balance.ts'
 import { describeHealth } from '../../../protocol/extensions/describe-health.ts'
@@ -108,6 +108,7 @@ function balancerView(response: BalanceResponse): BalancerView {
     isRequested,
     obstacles,
     places: describePlaces(response),
+    clientMoves: describeClientMoves(response),
     runningCount,
     plannedCount,
     remainingBytes: Number(response.remainingBytes),

@@ -74,7 +74,7 @@ it('a handler gets the last record, although it is an expired tombstone', async 
 it.each([
   ['a single node', { nodes: 1 }, 1, 'app'],
   ['a gateway with a replica', {}, 3, 'shop'],
-  ['a gateway without a replica', { extraBrokers: 1 }, 4, 'shop'],
+  ['a gateway without a replica', { extraBrokers: 1 }, 4, 'app'],
 ])('kafkajs advances to the high watermark at %s', async (_, options, node, clientId) => {
   expect(await load(await erasedTail(options), node, clientId)).toEqual({ keys: ['ann@1'], position: 4 })
 })

@@ -50,7 +50,7 @@ describe.each([
   ['a single node', { nodes: 1 }, 1, 'app'],
   ['the leader', {}, 1, 'app'],
   ['a gateway with a replica', {}, 3, 'shop'],
-  ['a gateway without a replica', { extraBrokers: 1 }, 4, 'shop'],
+  ['a gateway without a replica', { extraBrokers: 1 }, 4, 'app'],
   ['a shared address', { extraBrokers: 1 }, 4, 'app;sluice.address=localhost:19092'],
   ['the leader, without a gateway', {}, 1, 'app;sluice.direct'],
 ])('at %s', (_, options, node, clientId) => {
@@ -138,7 +138,7 @@ it.each([3, 4])('serves one large batch in each fetch at the gateway %i, without
     await run(connect(2).send(padded(label, 1.5 * MIB), { partition: 1, compression: 'zstd' }))
   }
 
-  const connection = connect(node, 'shop')
+  const connection = connect(node)
   const startMs = simulation.queue.nowMs
   const values: string[] = []
   for (const offset of [0, 1, 2]) values.push(...(await run(connection.poll({ 0: offset, 1: offset })))[1])

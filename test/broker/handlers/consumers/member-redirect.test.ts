@@ -199,7 +199,7 @@ describe('a fetch', () => {
     const ofClient = (clientId, host) => (clientId === 'c' && host === '/::1' ? absent : [])
     const interceptor = new MemberRedirect({
       world: { clock },
-      gateway: { brokerChanges: { count: 0 } },
+      gateway: { brokerChanges: { count: 0 }, takeRefusal: () => 0 },
       absentMembers: { ofClient },
       clientReads: { onRedirected() {} },
     })

@@ -309,7 +309,6 @@ describe('bootstrapRecords', () => {
       'FeatureLevelRecord',
       'FeatureLevelRecord',
       'ConfigRecord',
-      'ConfigRecord',
       'EndTransactionRecord',
     ])
     expect(more[1]?.value).toMatchObject({ name: 'metadata.version' })

@@ -63,7 +63,13 @@ function shareColumns({ brokers }: BalancerView): Column<BalancerView['brokers']
   ]
 }
 
-function BalancerDialog({ action }: { readonly action: 'run' | 'stop' }) {
+function BalancerDialog({
+  action,
+  clientMoves = null,
+}: {
+  readonly action: 'run' | 'stop'
+  readonly clientMoves?: string | null
+}) {
   const isRun = action === 'run'
   return (
     <FormDialog
@@ -79,31 +85,32 @@ function BalancerDialog({ action }: { readonly action: 'run' | 'stop' }) {
           ? 'The balancer executes its plan, which copies replicas between brokers.'
           : 'This withdraws the request to balance.'}
       </p>
+      {clientMoves !== null && <p>{clientMoves}</p>}
     </FormDialog>
   )
 }
 
 function Status({ balancer }: { readonly balancer: BalancerView }) {
-  const { isEnabled, isRequested, runningCount, plannedCount, remainingBytes } = balancer
+  const { isEnabled, isRequested, runningCount, plannedCount, remainingBytes, clientMoves } = balancer
   const isBalanced = runningCount + plannedCount === 0
   return (
     <>
       <Badge tone={isEnabled ? 'info' : undefined}>{isEnabled ? 'Automatic' : 'Manual'}</Badge>
       <span className="muted end" role="status">
         {isBalanced
-          ? 'No moves are planned'
+          ? `No ${clientMoves === null ? 'moves' : 'moves of replicas'} are planned`
           : `${countOf(runningCount, 'move')} running, ${count(plannedCount)} planned, ${bytes(remainingBytes)} left to copy`}
       </span>
       {isRequested && (
         <Action label="Stop" icon={Square} needs="cluster:alter" dialog={<BalancerDialog action="stop" />} />
       )}
-      {!isRequested && !isEnabled && plannedCount > 0 && (
+      {!isRequested && ((!isEnabled && plannedCount > 0) || clientMoves !== null) && (
         <Action
           label="Balance now"
           icon={Play}
           variant="primary"
           needs="cluster:alter"
-          dialog={<BalancerDialog action="run" />}
+          dialog={<BalancerDialog action="run" clientMoves={clientMoves} />}
         />
       )}
     </>

@@ -1,4 +1,4 @@
-/** Stock kafkajs services with their own client ids end up at the broker that leads their topic. */
+/** Stock kafkajs services keep their gateway while the leaders gather there, however often they refresh their metadata. */
 import kafkajs from 'kafkajs'
 import { expect, it, onTestFinished } from 'vitest'
 import { until } from '../support/wait.ts'
@@ -7,11 +7,13 @@ import { freePort } from './support/free-port.ts'
 import { consumerOf, directAdminOf } from './support/kafkajs-client.ts'
 import { scrapePort } from './support/scrape.ts'
 
-const INSTANCES = ['api-1', 'api-2', 'api-3']
-const GROUPS = ['billing', 'audit']
+/** Two instances share an id, and so does a group with them. */
+const INSTANCES = ['api', 'api', 'worker']
+const GROUPS = ['api', 'audit']
 const PARTITIONS = 6
+const OVERLAPPING_SENDS = 5
 
-it('forwards under a tenth of the records of three instances and two groups, and keeps their order', async () => {
+it('forwards nothing once the leaders have gathered, and keeps the order of overlapping sends', async () => {
   const metricsPorts = await Promise.all([1, 2, 3].map(() => freePort()))
   const cluster = await BrokerCluster.start({
     settings: { 'balancer.interval.ms': '6000', 'offsets.topic.num.partitions': '3' },
@@ -30,13 +32,17 @@ it('forwards under a tenth of the records of three instances and two groups, and
     topics: ['events', 'orders'].map((topic) => ({ topic, numPartitions: PARTITIONS })),
   })
 
-  const groups = await Array.fromAsync(GROUPS, async (groupId) => {
-    const consumer = consumerOf(kafkaOf(groupId), groupId, { metadataMaxAge: 1_000 })
-    const group = { keys: new Map<string, number[]>(), count: 0, fetchedFrom: '' }
-    clients.push(consumer)
-    consumer.on(consumer.events.REQUEST, ({ payload }) => {
-      if (payload.apiName === 'Fetch') group.fetchedFrom = payload.broker
+  const gateways = new Set<string>()
+  function track(client) {
+    clients.push(client)
+    client.on(client.events.REQUEST, ({ payload }) => {
+      if (['Produce', 'Fetch'].includes(payload.apiName)) gateways.add(payload.broker)
     })
+    return client
+  }
+  const groups = await Array.fromAsync(GROUPS, async (groupId) => {
+    const consumer = track(consumerOf(kafkaOf(groupId), groupId, { metadataMaxAge: 200 }))
+    const group = { keys: new Map<string, number[]>(), count: 0 }
     await consumer.subscribe({ topic: 'orders', fromBeginning: true })
     await consumer.run({
       async eachMessage({ message }) {
@@ -47,54 +53,47 @@ it('forwards under a tenth of the records of three instances and two groups, and
     return group
   })
 
-  // The instances use another topic too, so the groups start at another gateway than theirs.
   const producers = await Array.fromAsync(INSTANCES, async (clientId) => {
-    const producer = kafkaOf(clientId).producer({ metadataMaxAge: 1_000 })
-    clients.push(producer)
+    const producer = track(kafkaOf(clientId).producer({ idempotent: true, metadataMaxAge: 200 }))
     await producer.connect()
     await producer.send({ topic: 'events', messages: [{ value: 'started' }] })
     return producer
   })
-  let rounds = 0
-  async function sendRound() {
-    const value = String(rounds++)
-    const messagesOf = (index: number) =>
-      Array.from({ length: PARTITIONS }, (_, partition) => ({
+  let sentCount = 0
+  function send() {
+    const value = String(sentCount++)
+    return producers.map((producer, index) => {
+      const messages = Array.from({ length: PARTITIONS }, (_, partition) => ({
         partition,
         key: `${index}/${partition}`,
         value,
       }))
-    await Promise.all(
-      producers.map((producer, index) => producer.send({ topic: 'orders', messages: messagesOf(index) })),
-    )
+      return producer.send({ topic: 'orders', messages })
+    })
   }
+  const sendRound = () => Promise.all(Array.from({ length: OVERLAPPING_SENDS }, send).flat())
   async function countForwarded() {
     const scrapes = await Promise.all(metricsPorts.map(scrapePort))
     return scrapes.reduce((sum, metrics) => sum + metrics.get('sluice_produce_forwarded_total'), 0)
   }
-  const fetchedFromBefore = await until('the first fetch', 30_000, () => groups[0].fetchedFrom)
 
+  await Promise.all(send())
   const leader = await until('the leaders have gathered', 60_000, async () => {
     await sendRound()
     const [{ partitions }] = (await admin.fetchTopicMetadata({ topics: ['orders'] })).topics
     const leaders = new Set(partitions.map(({ leader }) => leader))
     return leaders.size === 1 && `127.0.0.1:${cluster.portOf(partitions[0].leader)}`
   })
-  // On a busy machine the handlers are slow, and a consumer moves only between them.
-  const haveFollowed = () => sendRound().then(() => groups.every(({ fetchedFrom }) => fetchedFrom === leader))
-  await until('the groups have followed', 60_000, haveFollowed, 700)
+  await sendRound()
   const forwardedBefore = await countForwarded()
-  for (let round = 0; round < 50; round++) await sendRound()
-  const forwardedShare = ((await countForwarded()) - forwardedBefore) / (50 * INSTANCES.length * PARTITIONS)
+  for (let round = 0; round < 10; round++) await sendRound()
+  const forwarded = (await countForwarded()) - forwardedBefore
   await until('the groups have every record', 30_000, () =>
-    groups.every(({ count }) => count >= rounds * INSTANCES.length * PARTITIONS),
+    groups.every(({ count }) => count >= sentCount * INSTANCES.length * PARTITIONS),
   )
 
-  const sequence = Array.from({ length: rounds }, (_, round) => round)
-  expect(forwardedShare).toBeLessThan(0.1)
-  expect(fetchedFromBefore).not.toBe(leader)
-  for (const { keys, fetchedFrom } of groups) {
-    expect(fetchedFrom).toBe(leader)
+  const sequence = Array.from({ length: sentCount }, (_, index) => index)
+  expect({ forwarded, gateways: [...gateways] }).toEqual({ forwarded: 0, gateways: [leader] })
+  for (const { keys } of groups)
     expect([...keys.values()]).toEqual(Array(INSTANCES.length * PARTITIONS).fill(sequence))
-  }
 }, 180_000)
