@@ -59,13 +59,13 @@ export class Gateway {
   ): MetadataResponseInput {
     if (!requestNeeds('Metadata', call).singleLeader) return response
     // Applications request all topics to find the controller or to match a pattern. A topic that they do not use must not stop them.
-    const isForAllTopics = request.topics === null
-    const usable = isForAllTopics ? withoutPartitionErrors(response) : response
+    const usable = request.topics === null ? withoutPartitionErrors(response) : response
     if (!this.serves(call.connection)) return usable
 
     const { quorum, config } = this.#services()
-    // Monitoring tools request all topics too. A producer names its topics before it sends.
-    const view = call.connection.isDirect || isForAllTopics ? usable : withGateway(usable, this.#choose(call))
+    // Admins and monitoring tools want the true leaders. Unlike a producer with default options, they forbid the creation of topics.
+    const isInspection = request.topics === null && !request.allowAutoTopicCreation
+    const view = call.connection.isDirect || isInspection ? usable : withGateway(usable, this.#choose(call))
     // An idempotent producer first requests all topics, and keeps the connections that it makes from that response.
     return withDistinctAddresses(view, quorum.image, config.nodeId)
   }

@@ -7,6 +7,7 @@ import { buildBatch } from '../../../src/protocol/records/builder.ts'
 import { forwardingCluster, hideGateways, TOPIC } from './support.ts'
 
 const SYNCS = ['sync', 'syncDirectory']
+const ADMIN_REQUEST = { topics: null, allowAutoTopicCreation: false }
 
 describe('the view', () => {
   it('is the same from every broker, whether or not the client allows the creation of topics', async () => {
@@ -16,7 +17,7 @@ describe('the view', () => {
         expect(await run(connect(node, 'shop').leaders({ allowAutoTopicCreation }))).toEqual([1, 1, 1])
   })
 
-  it.each([{ version: 5 }, { version: 7 }, { topics: null }])(
+  it.each([{ version: 5 }, { version: 7 }, ADMIN_REQUEST])(
     'is not for a request with %j',
     async (request) => {
       const { connect, run } = await forwardingCluster()
@@ -24,12 +25,17 @@ describe('the view', () => {
     },
   )
 
+  it('is also for the request with which an idempotent producer connects, whose response it may keep', async () => {
+    const { connect, run } = await forwardingCluster()
+    expect(await run(connect(2).leaders({ topics: null, allowAutoTopicCreation: true }))).toEqual([1, 1, 1])
+  })
+
   it('has no error for an offline partition in a response for all topics, which kafkajs would discard', async () => {
     const { connect, run, simulation } = await forwardingCluster({ replicas: [[1], [2], [3]] })
     await run(simulation.node(3).stop())
     await simulation.pass(3_000)
     for (const clientId of ['app', 'app;sluice.direct'])
-      expect(await run(connect(1, clientId).leaders({ topics: null }))).toEqual([1, 2, -1])
+      expect(await run(connect(1, clientId).leaders(ADMIN_REQUEST))).toEqual([1, 2, -1])
     expect(await run(connect(1).leaders({ topics: null, version: 7 }))).toEqual([
       1,
       2,
