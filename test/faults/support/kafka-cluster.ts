@@ -1,11 +1,12 @@
 /** Nodes of Apache Kafka with its default configs, which a scenario can use in place of a `BrokerCluster`. */
 import { writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
 import type { ClusterOptions } from '../../cluster/support/broker-cluster.ts'
 import { freePort } from '../../cluster/support/free-port.ts'
 import { RawConnection } from '../../cluster/support/raw-connection.ts'
-import { kafkaClassPath } from '../../integration/client-kafka.ts'
+import { fetchProfile } from '../../interop/support/maven.ts'
 import { execute, type Launched, launch } from '../../support/processes.ts'
 import { until } from '../../support/wait.ts'
 
@@ -28,7 +29,7 @@ export class KafkaCluster {
     '-XX:TieredStopAtLevel=1',
     '-XX:+UseSerialGC',
     '-cp',
-    kafkaClassPath(),
+    fetchProfile('Broker', join(tmpdir(), 'sluice-interop/Broker')),
   ]
   readonly #ports: readonly number[]
   readonly #nodeIds: readonly number[]
