@@ -1,7 +1,12 @@
 import { describe, expect, it } from 'vitest'
 import { generate } from './generate.ts'
 import { judge } from './judge.ts'
-import type { Observation, Program, Step } from './program.ts'
+import { type Observation, type Program, range, type Step } from './program.ts'
+import { generateAny, type Kind, SEED_COUNTS } from './programs.ts'
+import { readRecording } from './recordings.ts'
+import { judgeService } from './services/judge.ts'
+import { Arrivals, Ledger } from './services/ledger.ts'
+import { generateService } from './services/service.ts'
 
 const START: Step = { do: 'start', from: 'latest' }
 const WRITE: Step = { do: 'write' }
@@ -21,7 +26,15 @@ function kindsOf(rows: Row[], nodes: Program['nodes'] = 1): string[] {
 
 const FIRST_RUN: Row[] = [[WRITE], [START], [WRITE, got('c00 c01 c02')]]
 const COMMITTED_RUN: Row[] = [[WRITE], [START], [WRITE, { ...got('c00 c01 c02'), committed: [6] }]]
+const LAGGING: Observation = { committed: [6] }
+const UNCOMMITTED_RUN: Row[] = [
+  [WRITE],
+  [START],
+  [WRITE, { ...got('c00 c01 c02'), committed: [6], ends: [6] }],
+  [WRITE, { ...got('d00 d01 d02'), ...LAGGING }],
+]
 const CRASH: Step = { do: 'crash' }
+const RESTART: Step = { do: 'restart', signal: 'SIGTERM' }
 
 describe('the judge of applications', () => {
   it.each<[string, Row[]]>([
@@ -30,7 +43,11 @@ describe('the judge of applications', () => {
       [...FIRST_RUN, [STOP], [WRITE], [START, {}, got('e00 e01 e02')]],
     ],
     ['their commit', [...FIRST_RUN, [STOP], [WRITE], [START, {}, { ...got('e00 e01 e02'), committed: [9] }]]],
-    ['repeats after a crash without a commit', [...FIRST_RUN, [CRASH], [START, {}, got('c00 c01 c02')]]],
+    ["Kafka's skip for a group that has read on without a commit", [...FIRST_RUN, [STOP], [WRITE], [START]]],
+    [
+      'one repeat of an uncommitted record in the restart of one node',
+      [...UNCOMMITTED_RUN, [RESTART, LAGGING, { ...LAGGING, ...got('d00') }]],
+    ],
     ['a program that fails only on Kafka', [[START, { failure: 'stuck: records' }, {}]]],
   ])('allows %s', (_name, rows) => {
     expect(kindsOf(rows)).toEqual([])
@@ -41,9 +58,16 @@ describe('the judge of applications', () => {
     ['unwanted', [[WRITE], [START, {}, got('a02')]]],
     ['unwanted', [...FIRST_RUN, [STOP], [WRITE], [{ ...START, seek: 'end' }, {}, got('e00')]]],
     ['repeated', [...FIRST_RUN, [STOP], [START, {}, got('c02')]]],
-    ['repeated', [...FIRST_RUN, [{ do: 'restart', signal: 'SIGTERM' }, {}, got('c02')]]],
+    ['repeated', [...FIRST_RUN, [RESTART, {}, got('c02')]]],
+    ['repeated', [...UNCOMMITTED_RUN, [RESTART, LAGGING, { ...LAGGING, ...got('c02') }]]],
+    [
+      'repeated',
+      [...UNCOMMITTED_RUN, [RESTART, { ...LAGGING, ...got('d00') }, { ...LAGGING, ...got('d00 d00') }]],
+    ],
+    ['repeated', [...FIRST_RUN, [CRASH], [START, {}, got('c00 c01 c02')]]],
     ['repeated', [...COMMITTED_RUN, [CRASH, { committed: [6] }], [START, {}, got('c02')]]],
-    ['skipped as on Kafka', [...FIRST_RUN, [STOP], [WRITE], [START]]],
+    ['skipped as on Kafka', [[START], [STOP], [WRITE], [START]]],
+    ['skipped as on Kafka', [...COMMITTED_RUN, [{ do: 'grow', partitions: 2 }, LAGGING]]],
     ['order', [[START], [WRITE, got('b00 b01 b02'), got('b01 b00 b02')]]],
     ['commit', [[START, {}, { committed: [9] }]]],
     ['lag', [[START, { committed: [-2] }, { committed: [3] }]]],
@@ -60,4 +84,31 @@ describe('the judge of applications', () => {
     const rows: Row[] = [[START], [START, { events: ['REBALANCING'] }, {}]]
     expect({ one: kindsOf(rows, 1), three: kindsOf(rows, 3) }).toEqual({ one: ['missing event'], three: [] })
   })
+})
+
+describe('the judge of services', () => {
+  it('counts repeats, and records that arrive after a later one of their key', () => {
+    const ledger = new Ledger()
+    const stored = new Arrivals(ledger, 'stored')
+    for (const value of ['a:1', 'b:2', 'a:2', 'b:1', 'a:1', 'a:10']) stored.add(value)
+    expect(ledger.takeCounts()).toEqual({ 'stored twice': 1, 'stored out of order': 1 })
+  })
+
+  it.each([
+    [{ 'handled twice': 2 }, { 'handled twice': 1 }, []],
+    [{ 'handled twice': 2 }, { 'handled twice': 3 }, ['handled twice']],
+    [{}, { 'stored out of order': 1, crashes: 1 }, ['stored out of order', 'crashes']],
+    [{ missing: 2 }, { missing: 2 }, ['missing']],
+    [{}, { failure: 'stuck' }, ['end']],
+  ])('with %j on Kafka and %j on Sluice, reports %j', (kafka, sluice, kinds) => {
+    expect(judgeService(generateService(2), [kafka], [sluice]).map(({ kind }) => kind)).toEqual(kinds)
+  })
+})
+
+it('has a recording of each program, which no stuck or frozen client has cut short', () => {
+  const programs = Object.entries(SEED_COUNTS).flatMap(([kind, count]) =>
+    range(count).map((index) => generateAny(kind as Kind, index + 1)),
+  )
+  const isUnusable = (outcome) => outcome === null || /^(stuck|frozen|operator)/.test(outcome.at(-1).failure)
+  expect(programs.filter((program) => isUnusable(readRecording(program))).map(({ name }) => name)).toEqual([])
 })

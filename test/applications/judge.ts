@@ -1,12 +1,23 @@
 /**
- * Compares a program's outcome on Sluice with that on Kafka. An application must not be worse off, so only this may differ:
+ * Compares a program's outcome on Sluice with that on Kafka. An application must not be worse off.
  *
- * - A group gets, once, the records that Kafka skips although they were written after the group first joined.
- * - After a crash, a group without a commit may get its records again.
- * - Behind a gateway, kafkajs emits no REBALANCING event. When a topic grows, the group's leader emits one too.
+ * Sluice departs from Kafka on purpose in these ways, which the manual's table of differences lists:
+ *
+ * 1. A group may get, once, the records that Kafka skips although they were written after it first joined. Its commits then
+ *    cover them. It must get them if it has a commit, or if it uses kafkajs and has not read on without one.
+ * 2. Behind a gateway, kafkajs emits no REBALANCING event.
+ * 3. When a topic grows, the group's leader emits that event too.
+ * 4. kafkajs rejoins when its gateway stops, and gets its uncommitted records again: at most once for each node that restarts.
+ *
+ * In these ways, two runs on Kafka differ from each other too:
+ *
+ * 5. While the only node restarts, kafkajs may run out of retries. It then emits CRASH, and rejoins once.
+ * 6. A restart or a recreated topic causes more or fewer rejoins. So Kafka's repeats, events and dropped commits need not recur.
+ * 7. A group that looks up the end of a new partition gets its first records only if the lookup precedes the write.
+ * 8. Compaction may or may not have removed an overwritten record or a tombstone.
  */
 import { historyOf, type Situation } from './history.ts'
-import { type Observation, type Outcome, type Program, partitionOf, recordIds, type Step } from './program.ts'
+import { type Observation, type Outcome, type Program, partitionOf, type Step, stepOf } from './program.ts'
 
 export interface Difference {
   readonly step: number
@@ -24,8 +35,10 @@ interface Comparison {
   readonly committedBefore: readonly number[]
   /** What the group got on Sluice before this step. */
   earlier(group: number): string[]
-  /** Whether the record's last delivery preceded a crash, and its partition had no commit before this step. */
-  mayRepeat(group: number, id: string): boolean
+  /** Whether the group must get the record, as far as it is owed (1). */
+  isPromised(group: number, id: string): boolean
+  /** Whether a rejoin before this step would deliver the record again, also on Kafka. */
+  isUncommitted(id: string): boolean
 }
 
 type Finding = [kind: string, detail: string]
@@ -41,31 +54,33 @@ function count(ids: string[], id: string): number {
   return ids.filter((one) => one === id).length
 }
 
-/** In these steps, timing decides whether and how often the client rejoins its group. */
+/** In these steps, timing decides whether and how often the client rejoins its group (6). */
 function disturbs(step: Step): boolean {
   return step.do === 'restart' || step.do === 'recreate'
 }
 
 function* compareRecords(comparison: Comparison, group: number): Generator<Finding> {
-  const { step, situation } = comparison
+  const { program, step, situation } = comparison
   const expected = recordsOf(comparison.kafka, group)
   const actual = recordsOf(comparison.sluice, group)
   const earlier = comparison.earlier(group)
   const owed = situation.owed[group]
   const isRemovable = (id: string) => situation.removable.includes(id)
 
+  const rejoinsMax = step.do === 'restart' && program.client === 'kafkajs' ? program.nodes : 0
+
   const verdictOf = (id: string): string | null => {
     const [onKafka, onSluice] = [count(expected, id), count(actual, id)]
     const isNew = !earlier.includes(id)
     if (onSluice === 0) {
-      if (onKafka > 0 && !isRemovable(id) && (isNew || !disturbs(step))) return 'missing'
-      return isNew && owed.includes(id) && situation.running.includes(group) ? 'skipped as on Kafka' : null
+      const isOwed = isNew && owed.includes(id) && situation.running.includes(group)
+      if (isOwed && comparison.isPromised(group, id)) return onKafka > 0 ? 'missing' : 'skipped as on Kafka'
+      const isChance = isRemovable(id) || (isNew ? 'partitions' in step : disturbs(step))
+      return onKafka > 0 && !isChance ? 'missing' : null
     }
     // The record that outlives compaction shows whether Kafka's consumer read this part of the log.
     const allowed = isRemovable(id) ? count(expected, `${id.slice(0, -1)}1`) : onKafka
-    // A member that gets the record again in each rejoin does so for each of its nodes that restarts, wherever they happen to be.
-    const isReplayed = step.do === 'restart' && onKafka > 0
-    if (onSluice <= allowed || isReplayed || comparison.mayRepeat(group, id)) return null
+    if (onSluice <= Math.max(allowed, comparison.isUncommitted(id) ? rejoinsMax : 0)) return null
     if (allowed === 0 && isNew && !owed.includes(id)) return 'unwanted'
     return isNew && onSluice === 1 ? null : 'repeated'
   }
@@ -125,7 +140,6 @@ function* compareOffsets({
 
 function* compareEvents({ program, step, kafka, sluice }: Comparison): Generator<Finding> {
   const [expected, actual] = [kafka.events ?? [], sluice.events ?? []]
-  // While the only node is away, kafkajs's random back-offs decide whether its retries run out. On Kafka they usually do.
   const isOutage = step.do === 'restart' && program.nodes === 1
   if (actual.includes('CRASH') && !expected.includes('CRASH') && !isOutage) yield ['extra event', 'CRASH']
   if (disturbs(step)) return
@@ -150,39 +164,55 @@ function* compare(comparison: Comparison): Generator<Finding> {
   yield* compareEvents(comparison)
 }
 
+/** The promise ends with the first record that a group handles without a commit, and begins again with its first commit. */
+function isPromisedIn(
+  { client, steps }: Program,
+  history: Situation[],
+  sluice: Outcome,
+  group: number,
+  index: number,
+): boolean {
+  const deletedAt = steps.findLastIndex((step, at) => at < index && step.do === 'deleteGroup')
+  const earlier = [...sluice.entries()].slice(deletedAt + 1, index)
+  const hasCommitted = earlier.some(
+    ([at, { committed }]) =>
+      history[at].owed.length - 1 === group && committed?.some((offset) => offset >= 0),
+  )
+  const hasRead = earlier.some(([, observation]) => recordsOf(observation, group).length > 0)
+  return hasCommitted || (client === 'kafkajs' && !hasRead)
+}
+
+/** `before` has the observations before the restart, which have only one group. */
+function isUncommitted({ steps }: Program, before: Outcome, id: string): boolean {
+  const partition = partitionOf(id)
+  const committedAt = before.findLastIndex(
+    ({ committed, ends }) => committed && committed[partition] === ends[partition],
+  )
+  if (committedAt >= 0) return stepOf(id) > committedAt
+  return steps.slice(0, before.length).findLast((step) => step.do === 'start')?.from === 'earliest'
+}
+
 /** Returns the first difference of each kind, in the order of the steps. A later one may be an effect of an earlier one. */
 export function judge(program: Program, kafka: Outcome, sluice: Outcome): Difference[] {
   const history = historyOf(program)
+  // A record is due in the first step in which it is owed to a running group.
+  const dueAt = (group: number, id: string) =>
+    history.findIndex(({ owed, running }) => running.includes(group) && owed[group].includes(id))
+
   const differences = new Map<string, Difference>()
   for (let index = 0; index < Math.min(kafka.length, sluice.length); index++) {
     const before = sluice.slice(0, index)
-    const lastCrash = program.steps.findLastIndex(
-      (step, at) =>
-        at <= index && (step.do === 'crash' || (step.do === 'restart' && step.signal === 'SIGKILL')),
-    )
-    const mayRepeat = (group: number, id: string) => {
-      const lastDelivery = before.findLastIndex((observation) => recordsOf(observation, group).includes(id))
-      const hasCommit = (before.at(-1)?.committed?.[partitionOf(id)] ?? -1) >= 0
-      // A seek has passed these records, and the crash has undone it too.
-      const skippedAt = program.steps.findIndex(
-        (step, at) =>
-          step.do === 'pause' && step.meanwhile === 'skip' && recordIds(at, partitionOf(id)).includes(id),
-      )
-      const passedAt = Math.max(lastDelivery, skippedAt)
-      return passedAt >= 0 && passedAt < lastCrash && !hasCommit
-    }
-    const findings = [
-      ...compare({
-        program,
-        step: program.steps[index],
-        situation: history[index],
-        kafka: kafka[index],
-        sluice: sluice[index],
-        committedBefore: before.at(-1)?.committed ?? [],
-        earlier: (group) => before.flatMap((observation) => recordsOf(observation, group)),
-        mayRepeat,
-      }),
-    ]
+    const findings = compare({
+      program,
+      step: program.steps[index],
+      situation: history[index],
+      kafka: kafka[index],
+      sluice: sluice[index],
+      committedBefore: before.at(-1)?.committed ?? [],
+      earlier: (group) => before.flatMap((observation) => recordsOf(observation, group)),
+      isPromised: (group, id) => isPromisedIn(program, history, sluice, group, dueAt(group, id)),
+      isUncommitted: (id) => isUncommitted(program, before, id),
+    })
     for (const [kind, detail] of findings)
       if (!differences.has(kind)) differences.set(kind, { step: index, kind, detail })
   }

@@ -81,6 +81,10 @@ export function recordIds(step: number, partition: number): string[] {
   return Array.from({ length: RECORDS_PER_WRITE }, (_, index) => `${letter}${partition}${index}`)
 }
 
+export function stepOf(id: string): number {
+  return Number.parseInt(id[0], 36) - 10
+}
+
 export function partitionOf(id: string): number {
   return Number(id[1])
 }

@@ -1,21 +1,23 @@
-/** Runs many programs at once on one cluster. Those that restart the nodes with the same signal share that restart. */
+/** Runs many programs at once on a cluster. Those that restart the nodes with the same signal share that restart. */
 import { metadata } from '../../src/protocol/messages/metadata.ts'
 import { BrokerCluster } from '../cluster/support/broker-cluster.ts'
 import { RawConnection } from '../cluster/support/raw-connection.ts'
 import { KafkaCluster } from '../faults/support/kafka-cluster.ts'
 import { ProcessPool } from './member.ts'
-import { type Outcome, type Program, range, type Signal } from './program.ts'
+import { range, type Signal } from './program.ts'
+import { type AnyOutcome, type AnyProgram, isService } from './programs.ts'
 import { type Environment, run } from './run.ts'
+import { runService } from './services/run.ts'
 import { retry } from './topic.ts'
 
 type Cluster = BrokerCluster | KafkaCluster
-export type StartCluster = (nodes: number) => Promise<Cluster>
+export type StartCluster = (nodes: number, settings: Record<string, string>) => Promise<Cluster>
 
 export interface Options {
-  /** How many programs without a restart run at once. */
+  /** How many programs without a restart run at once. A service counts as two. */
   readonly concurrency: number
   trace?(line: string): void
-  onOutcome?(program: Program, outcome: Outcome): void
+  onOutcome?(program: AnyProgram, outcome: AnyOutcome): void
 }
 
 const SETTINGS = {
@@ -27,12 +29,15 @@ const SETTINGS = {
   'transaction.state.log.num.partitions': '3',
 }
 
-export const startKafka: StartCluster = (nodes) => KafkaCluster.start({ nodes, settings: SETTINGS })
+/** Leaders then gather in seconds. Kafka ignores this config. */
+const SERVICE_SETTINGS = { ...SETTINGS, 'balancer.interval.ms': '5000' }
+
+export const startKafka: StartCluster = (nodes, settings) => KafkaCluster.start({ nodes, settings })
 
 /** `program` is the entry point of another build. */
-export function sluiceStarter(settings: Record<string, string>, program?: string): StartCluster {
-  return (nodes) =>
-    BrokerCluster.start({ nodes, settings: { ...SETTINGS, ...settings }, programOf: () => program })
+export function sluiceStarter(overrides: Record<string, string>, program?: string): StartCluster {
+  return (nodes, settings) =>
+    BrokerCluster.start({ nodes, settings: { ...settings, ...overrides }, programOf: () => program })
 }
 
 /** Waits until each node lists all brokers, and every replica is in the ISR. */
@@ -55,7 +60,7 @@ async function awaitHealthy(cluster: Cluster, nodes: number): Promise<void> {
 
 type OnDown = (node: number) => void
 
-function signalOf({ steps }: Program): Signal | undefined {
+function signalOf({ steps }: AnyProgram): Signal | undefined {
   return steps.find((step) => step.do === 'restart')?.signal
 }
 
@@ -75,9 +80,9 @@ async function restartNodes(
 
 async function runOn(
   cluster: Cluster,
-  programs: Program[],
+  programs: AnyProgram[],
   concurrency: number,
-  runOne: (program: Program, restart?: Environment['restart']) => Promise<void>,
+  runOne: (program: AnyProgram, restart?: Environment['restart']) => Promise<void>,
 ): Promise<void> {
   const [{ nodes }] = programs
   await awaitHealthy(cluster, nodes)
@@ -100,7 +105,8 @@ async function runOn(
     await restarted
   }
 
-  const isSlow = ({ application }: Program) => Number(application.timing === 'default')
+  const isSlow = (program: AnyProgram) =>
+    Number(isService(program) || program.application.timing === 'default')
   const pending = programs
     .filter((program) => !signalOf(program))
     .sort((a, b) => isSlow(b) - isSlow(a))
@@ -113,16 +119,22 @@ async function runOn(
 
 /** Returns the outcomes by the programs' names. */
 export async function runAll(
-  all: readonly Program[],
+  all: readonly AnyProgram[],
   start: StartCluster,
   { concurrency, trace, onOutcome }: Options,
-): Promise<Map<string, Outcome>> {
-  const outcomes = new Map<string, Outcome>()
-  await using pool = new ProcessPool(all.map(({ client }) => client))
-  for (const [nodes, programs] of Map.groupBy(all, (program) => program.nodes)) {
-    const cluster = await start(nodes)
-    await runOn(cluster, programs, concurrency, async (program, restart) => {
-      const outcome = await run(program, { bootstrap: cluster.bootstrap, pool, restart, trace })
+): Promise<Map<string, AnyOutcome>> {
+  const outcomes = new Map<string, AnyOutcome>()
+  await using pool = new ProcessPool(all.flatMap((program) => (isService(program) ? [] : program.client)))
+  for (const programs of Map.groupBy(all, (program) => `${isService(program)} ${program.nodes}`).values()) {
+    const [first] = programs
+    const cluster = await start(first.nodes, isService(first) ? SERVICE_SETTINGS : SETTINGS)
+    const gathersLeaders = cluster instanceof BrokerCluster
+    const count = isService(first) ? Math.ceil(concurrency / 2) : concurrency
+    await runOn(cluster, programs, count, async (program, restart) => {
+      const environment = { bootstrap: cluster.bootstrap, pool, gathersLeaders, restart, trace }
+      const outcome = await (isService(program)
+        ? runService(program, environment)
+        : run(program, environment))
       outcomes.set(program.name, outcome)
       onOutcome?.(program, outcome)
     }).finally(() => cluster.close())

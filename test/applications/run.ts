@@ -19,6 +19,7 @@ const STUCK_MS = 120_000
 export interface Environment {
   readonly bootstrap: string
   readonly pool: ProcessPool
+  readonly gathersLeaders: boolean
   /** Resolves when each node has restarted. `onDown` is called while a node is down. */
   restart(onDown: (node: number) => void): Promise<void>
   trace?(line: string): void

@@ -1,7 +1,7 @@
 /**
  * Runs generated applications on Sluice, and compares what they see with their recorded outcomes on Kafka.
  *
- * Arguments: programs (`kafkajs-17`) or clients (`kafkajs`, `librdkafka`, `java`). The default is all of them.
+ * Arguments: programs (`kafkajs-17`) or kinds (`kafkajs`, `librdkafka`, `java`, `service`). The default is all of them.
  *   --record         runs them on Kafka instead, and rewrites the recordings
  *   --missing        with --record, runs only the programs without a current recording
  *   --program FILE   runs another build of Sluice, given its bin/sluice.js
@@ -10,23 +10,29 @@
  *   --trace          prints each step and each report of a member
  */
 import { parseArgs } from 'node:util'
-import { generate } from '../../applications/generate.ts'
-import { judge } from '../../applications/judge.ts'
-import { CLIENTS, type Client, type Outcome, type Program, range } from '../../applications/program.ts'
+import { range } from '../../applications/program.ts'
+import {
+  type AnyOutcome,
+  type AnyProgram,
+  generateAny,
+  judgeAny,
+  type Kind,
+  SEED_COUNTS,
+} from '../../applications/programs.ts'
 import { readRecording, writeRecording } from '../../applications/recordings.ts'
 import { runAll, sluiceStarter, startKafka } from '../../applications/run-all.ts'
 
-const SEED_COUNTS: Record<Client, number> = { kafkajs: 200, librdkafka: 30, java: 30 }
+const KINDS = Object.keys(SEED_COUNTS)
 
-function select(word: string): Program[] {
-  const [, client, seed] = new RegExp(`^(${CLIENTS.join('|')})(?:-(\\d+))?$`).exec(word) ?? []
-  if (client === undefined)
-    throw new Error(`Expected a client or a program such as kafkajs-17, but got ${word}`)
-  const seeds = seed === undefined ? range(SEED_COUNTS[client]).map((index) => index + 1) : [Number(seed)]
-  return seeds.map((one) => generate(client as Client, one))
+function select(word: string): AnyProgram[] {
+  const [, kind, seed] = new RegExp(`^(${KINDS.join('|')})(?:-(\\d+))?$`).exec(word) ?? []
+  if (kind === undefined)
+    throw new Error(`Expected one of ${KINDS.join(', ')}, or a program such as kafkajs-17, but got ${word}`)
+  const seeds = seed === undefined ? range(SEED_COUNTS[kind]).map((index) => index + 1) : [Number(seed)]
+  return seeds.map((one) => generateAny(kind as Kind, one))
 }
 
-function printOutcomes({ steps, ...settings }: Program, kafka: Outcome, actual: Outcome): void {
+function printOutcomes({ steps, ...settings }: AnyProgram, kafka: AnyOutcome, actual: AnyOutcome): void {
   console.log(JSON.stringify(settings))
   for (const [index, step] of steps.entries()) {
     const [recorded, seen] = [kafka, actual].map((outcome) => JSON.stringify(outcome[index]))
@@ -46,7 +52,7 @@ const { values, positionals } = parseArgs({
     trace: { type: 'boolean' },
   },
 })
-const selected = (positionals.length > 0 ? positionals : CLIENTS).flatMap(select)
+const selected = (positionals.length > 0 ? positionals : KINDS).flatMap(select)
 const recordings = new Map(selected.map((program) => [program, readRecording(program)]))
 const { recorded = [], unrecorded = [] } = Object.groupBy(selected, (program) =>
   recordings.get(program) === null ? 'unrecorded' : 'recorded',
@@ -54,18 +60,18 @@ const { recorded = [], unrecorded = [] } = Object.groupBy(selected, (program) =>
 const programs = !values.record ? recorded : values.missing ? unrecorded : selected
 let failedCount = 0
 
-function record(program: Program, outcome: Outcome): void {
+function record(program: AnyProgram, outcome: AnyOutcome): void {
   writeRecording(program, outcome)
   const { failure } = outcome.at(-1)
   if (failure) console.log(`${program.name} ends at step ${outcome.length - 1} on Kafka: ${failure}`)
 }
 
-function compare(program: Program, outcome: Outcome): void {
-  const differences = judge(program, recordings.get(program), outcome)
+function compare(program: AnyProgram, outcome: AnyOutcome): void {
+  const differences = judgeAny(program, recordings.get(program), outcome)
   if (differences.length === 0) return
   failedCount++
   for (const { step, kind, detail } of differences)
-    console.log(`${program.name}, step ${step} (${program.steps[step].do}): ${kind}: ${detail}`)
+    console.log(`${program.name}, step ${step} (${program.steps[step]?.do}): ${kind}: ${detail}`)
   if (values.verbose) printOutcomes(program, recordings.get(program), outcome)
 }
 
