@@ -76,6 +76,8 @@ export function stepsOf(version: string): Step[] {
     },
     { ...whole('simulation'), runs: 'background' },
     { ...whole('nightly'), uses: ['mounts'] },
+    // Under another step's load, the clients' timeouts would become part of the outcomes.
+    { name: 'applications', command: 'npm run interop -- applications', runs: 'alone' },
     scenario('leader-moves'),
     scenario(`net-split --seed ${seed}`, 'bridge'),
     scenario(
