@@ -5,8 +5,6 @@ import { SESSION_TIMEOUT_MS } from './workload/group-protocols.ts'
 import { OFFSETS, TRANSACTION_STATE } from './workload/topics.ts'
 import { ABORT_INTERVAL_MS } from './workload/transactions/final-state.ts'
 
-const TEN_YEARS_MS = '315360000000'
-
 const CONFIGS = {
   'offsets.topic.num.partitions': String(OFFSETS.partitions),
   'transaction.state.log.num.partitions': String(TRANSACTION_STATE.partitions),
@@ -26,9 +24,6 @@ const CONFIGS = {
   'usage.flush.interval.ms': '3000',
   'log.retention.check.interval.ms': '500',
   'log.cleaner.backoff.ms': '300',
-  // Jumps of the clock would roll and compact the transaction log, whose replicas the invariants compare byte for byte.
-  'log.roll.ms': TEN_YEARS_MS,
-  'log.cleaner.max.compaction.lag.ms': TEN_YEARS_MS,
   // A broker with a skewed clock must not reject the clients' timestamps.
   'log.message.timestamp.after.max.ms': '9223372036854775807',
 }

@@ -96,6 +96,8 @@ const LASTING_SHARE = 0.5
 /** The cluster size that has a majority without one node. */
 const MAJORITY_NODES_MIN = 3
 const OBSERVE_INTERVAL_MS = 50
+/** Each replica compacts at its own pace, so these are compared by their state and not by their bytes. */
+const COMPACTED = ['compacted', 'transactional-compacted', 'internal'] as const
 
 export async function runSeed(options: RunOptions): Promise<RunReport> {
   const { seed, nodes, faults, keepsLines = false, skipsChecks = false, tiers = false, hostTurn } = options
@@ -220,21 +222,10 @@ class SeedRun {
 
   #observedPartitions(): (TopicPartition & { readonly isCompacted: boolean })[] {
     return [
-      ...this.#partitions(
-        'plain',
-        'reassigned',
-        'delayed',
-        'short-retention',
-        'transactional',
-        'internal',
-      ).map((place) => ({
-        ...place,
-        isCompacted: false,
-      })),
-      ...this.#partitions('compacted', 'transactional-compacted').map((place) => ({
-        ...place,
-        isCompacted: true,
-      })),
+      ...this.#partitions('plain', 'reassigned', 'delayed', 'short-retention', 'transactional').map(
+        (place) => ({ ...place, isCompacted: false }),
+      ),
+      ...this.#partitions(...COMPACTED).map((place) => ({ ...place, isCompacted: true })),
     ]
   }
 
@@ -478,7 +469,7 @@ class SeedRun {
       await this.#watching
       await admin.retrying(() => group.fetchOffset())
       await final.recordLogs(simulation, admin, history, logs)
-      await final.recordLogs(simulation, admin, history, this.#partitions('transactional', 'internal'), false)
+      await final.recordLogs(simulation, admin, history, this.#partitions('transactional'), false)
       if (this.#topics.includes(KAFKAJS_LEDGER) && !isPartExempt(history, 'kafkajs')) {
         history.kafkajs.logs = await final.readLabels(simulation, admin, this.#partitions('kafkajs'))
         await recordKafkajsTransactions(admin, history.kafkajs)
@@ -492,8 +483,7 @@ class SeedRun {
       return false
 
     final.recordKeyedLogs(simulation, history, this.#partitions('compacted'))
-    const compacted = this.#partitions('compacted', 'transactional-compacted')
-    history.committedStates = committedStates(simulation.nodes, compacted)
+    history.committedStates = committedStates(simulation.nodes, this.#partitions(...COMPACTED))
     final.recordMetadata(simulation.nodes, this.#observer, history)
 
     if (!(await this.#awaitMilestone('every node has stopped', final.stopAll(simulation), STOPPED_MS_MAX)))

@@ -42,7 +42,7 @@ export class PartitionCopies {
 
   constructor(nodes: readonly SimulatedNode[], name: string) {
     const { topic } = parseTopicPartition(name)
-    // An internal topic is compacted only after a repair has rolled its segment. So a gap in it is no sign of
+    // An internal topic is compacted only after a repair or a clock jump has rolled its segment. So a gap in it is no sign of
     // corruption, but `isCompacted`, which narrows the faults that may be injected, stays false.
     const mayHaveGaps = nodes.some(({ image }) =>
       configsOf(image, { type: configResourceType.topic, name: topic })

@@ -41,8 +41,10 @@ export function committedStateOf(log: Buffer): Pick<CommittedState, 'values' | '
   const values = new Map<string, string>()
   const records = committed.flatMap((batch) => decodeRecordSet(batch, 0).records)
   for (const { key, value } of records.sort((one, other) => one.offset - other.offset)) {
-    if (value === null) values.delete(String(key))
-    else values.set(String(key), String(value))
+    // The transaction log's records are binary, and UTF-8 would decode different ones alike.
+    const name = key?.toString('latin1') ?? ''
+    if (value === null) values.delete(name)
+    else values.set(name, value.toString('latin1'))
   }
   return { values, openProducers: [...open.keys()].sort() }
 }

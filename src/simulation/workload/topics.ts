@@ -99,7 +99,7 @@ export const OFFSETS: SimulatedTopic = {
   partitions: 2,
   configs: {},
 }
-/** A run never fills a segment of this topic, so it is compacted only after a repair has rolled one. */
+/** A run never fills a segment of this topic, so it is compacted only after a repair or a jump of the clocks has rolled one. */
 export const TRANSACTION_STATE: SimulatedTopic = {
   name: '__transaction_state',
   policy: 'internal',
