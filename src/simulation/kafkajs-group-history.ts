@@ -19,6 +19,15 @@ export interface KafkajsCrash {
   readonly phase: GroupPhase
 }
 
+/** An operator's request to move a group back to an offset. */
+export interface Rewind {
+  readonly partition: number
+  readonly offset: number
+  /** The length of `delivered` before the request. */
+  readonly deliveredCount: number
+  isAcknowledged: boolean
+}
+
 export interface KafkajsGroup {
   readonly id: string
   readonly topic: string
@@ -28,10 +37,14 @@ export interface KafkajsGroup {
   readonly excluded: PlacedRecord[]
   /** In the order of the handlers' calls. */
   readonly delivered: PlacedRecord[]
-  /** Of a group that never commits: what its members have fetched. One that is busy when it stops may drop its last response. */
-  readonly fetched: PlacedRecord[]
+  /**
+   * Of a group that never commits, by partition: the highest end that it has looked up after it had first fetched beyond a record.
+   * From that fetch on it gets Kafka's behaviour, which skips to the end at each join.
+   */
+  readonly skippedOffsets: Map<number, number>
   /** Of such a group: what it got again without a fault, although a fetch had shown that it was handled. */
   readonly repeated: PlacedRecord[]
+  readonly rewinds: Rewind[]
   readonly crashes: KafkajsCrash[]
 }
 

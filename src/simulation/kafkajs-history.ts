@@ -5,10 +5,11 @@ export interface KafkajsSend {
   readonly labels: readonly string[]
   /** If the send resolves, its records must be stored: only once, */
   readonly isExact: boolean
-  /** and after those of its producer's earlier sends. */
+  /** and after those of the sends that its producer began earlier. */
   readonly isOrdered: boolean
-  readonly phase: 'planned moves' | 'faults' | 'recovered'
-  readonly error: string | null
+  /** In `steady`, no node stops. In `planned moves`, nodes also restart. */
+  readonly phase: 'steady' | 'planned moves' | 'faults' | 'recovered'
+  error: string | null
 }
 
 /** A batch in a request that was written to a connection. */
@@ -41,6 +42,7 @@ export interface KafkajsTransaction {
 }
 
 export class KafkajsHistory {
+  /** In the order in which they began. */
   readonly sends: KafkajsSend[] = []
   readonly sentBatches: SentBatch[] = []
   readonly batches: AcknowledgedBatch[] = []

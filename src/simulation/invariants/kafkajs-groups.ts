@@ -7,11 +7,25 @@ type Sources = Pick<History, 'kafkajs' | 'kafkajsGroups'>
 
 const placeOf = ({ partition, offset }: PlacedRecord): string => `${partition}@${offset}`
 
-function promisedRecordsArrive({ promised, delivered, fetched }: KafkajsGroup): string[] {
-  const received = new Set([...delivered, ...fetched].map((record) => `${placeOf(record)} ${record.label}`))
+function promisedRecordsArrive({ promised, delivered, skippedOffsets }: KafkajsGroup): string[] {
+  const received = new Set(delivered.map((record) => `${placeOf(record)} ${record.label}`))
   return promised
+    .filter(({ partition, offset }) => offset >= (skippedOffsets.get(partition) ?? 0))
     .filter((record) => !received.has(`${placeOf(record)} ${record.label}`))
     .map((record) => `never received ${record.label}, which was acknowledged at ${placeOf(record)}`)
+}
+
+/** Also if a member commits its old position while it gives the partition up. */
+export function rewindsTakeEffect({ rewinds, promised, delivered }: KafkajsGroup): string[] {
+  return rewinds.flatMap(({ partition, offset, deliveredCount, isAcknowledged }) => {
+    const received = new Set(delivered.slice(deliveredCount).map(placeOf))
+    const missing = promised.find(
+      (record) => record.partition === partition && record.offset >= offset && !received.has(placeOf(record)),
+    )
+    return isAcknowledged && missing
+      ? `did not receive ${placeOf(missing)} after its rewind to offset ${offset}`
+      : []
+  })
 }
 
 function nothingIsRepeated({ repeated }: KafkajsGroup): string[] {
@@ -83,6 +97,7 @@ export const kafkajsGroupInvariants = {
   'acknowledged records reach each kafkajs group': inEachGroup(promisedRecordsArrive),
   'kafkajs groups receive no records from before their start': inEachGroup(noEarlierRecordsArrive),
   'planned changes repeat nothing for a kafkajs group without commits': inEachGroup(nothingIsRepeated),
+  'a rewound kafkajs group receives its records again': inEachGroup(rewindsTakeEffect),
   'kafkajs groups receive records in order': inEachGroup(recordsArriveInOrder),
   'kafkajs groups receive only committed records': inEachGroup(onlyCommittedRecordsArrive),
   'kafkajs consumers keep running': inEachGroup(consumersKeepRunning),

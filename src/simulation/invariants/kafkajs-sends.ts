@@ -1,7 +1,7 @@
 /** What producers with the retry rules of kafkajs can rely on. */
 import type { History } from '../history.ts'
 
-/** A send that resolves keeps what `KafkajsSend` says of it, and planned moves fail no send. */
+/** A send that resolves keeps what `KafkajsSend` says of it, and no send fails without a fault. */
 export function legacySendsAreKept({ kafkajs: { sends, logs } }: Pick<History, 'kafkajs'>): string[] {
   const places = Map.groupBy(
     logs.flatMap((labels, partition) => labels.map((label, offset) => ({ label, partition, offset }))),
@@ -10,7 +10,7 @@ export function legacySendsAreKept({ kafkajs: { sends, logs } }: Pick<History, '
   const lastOffsets = new Map<string, number>()
   const violations: string[] = []
   for (const { labels, isExact, isOrdered, phase, error } of sends) {
-    if (error !== null && phase === 'planned moves')
+    if (error !== null && (phase === 'steady' || phase === 'planned moves'))
       violations.push(`the send of ${labels[0]} failed with ${error}`)
     for (const label of error === null ? labels : []) {
       const [first, second] = places.get(label) ?? []

@@ -35,15 +35,6 @@ export interface ClientAccess {
   readonly bootstrap: readonly { readonly host: string; readonly port: number }[] | null
 }
 
-export function accessOf(
-  simulation: Simulation,
-  name: string,
-  balancer: Balancer | null = null,
-): ClientAccess {
-  const { world } = simulation.client(name)
-  return balancer?.admit(name, world) ?? { world, clientId: name, bootstrap: null }
-}
-
 export class Balancer implements Workload {
   readonly name = 'load balancer'
   readonly isConsumer = false
@@ -76,7 +67,7 @@ export class Balancer implements Workload {
 
   /** Creates one of Sluice's own clients behind the balancer. */
   client(name: string, options: Partial<ClusterOptions>): Cluster {
-    const { world, clientId } = accessOf(this.#simulation, name, this)
+    const { world, clientId } = this.admit(name, this.#simulation.client(name).world)
     return new Cluster(world, { ...options, clientId, bootstrap: [`${HOST}:${CLIENT_PORT}`] })
   }
 

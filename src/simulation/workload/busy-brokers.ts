@@ -1,4 +1,4 @@
-/** Makes one broker after another report that it is busy, so that the balancer moves clients and their leaders during the faults. */
+/** Makes one broker after another report that it is busy, because that decides where the balancer gathers leaders. */
 import { pause } from '../../runtime/scheduling/waiting.ts'
 import type { Simulation } from '../simulation.ts'
 import type { Workload } from './workload.ts'

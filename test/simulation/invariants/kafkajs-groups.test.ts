@@ -10,6 +10,7 @@ const crash = {
   hasPartitions: true,
   phase: 'any faults',
 }
+const rewind = { partition: 0, offset: 2, deliveredCount: 2, isAcknowledged: true }
 const stop = { ...crash, reason: 'coordinator not found', restarts: false }
 
 function violatedBy(group: object) {
@@ -19,8 +20,9 @@ function violatedBy(group: object) {
     id: 'billing',
     promised,
     excluded: [],
-    fetched: [],
+    skippedOffsets: new Map(),
     repeated: [],
+    rewinds: [],
     delivered: promised,
     crashes: [],
     ...group,
@@ -38,10 +40,26 @@ it('allows repeats, a late record that was not promised, and the crashes that th
   ).toEqual([])
 })
 
+it('lets a group that reads on without commits skip only to the end that it has looked up', () => {
+  const skipsTo = (offset: number) => violatedBy({ delivered: [], skippedOffsets: new Map([[0, offset]]) })
+  expect({ past: skipsTo(3), before: skipsTo(2) }).toEqual({
+    past: [],
+    before: ['acknowledged records reach each kafkajs group'],
+  })
+})
+
+it('requires the repeats of a rewind only once it is acknowledged', () => {
+  expect({
+    repeated: violatedBy({ rewinds: [rewind], delivered: [1, 2, 2].map((offset) => record(offset)) }),
+    unacknowledged: violatedBy({ rewinds: [{ ...rewind, isAcknowledged: false }] }),
+  }).toEqual({ repeated: [], unacknowledged: [] })
+})
+
 it.each([
   ['acknowledged records reach each kafkajs group', { delivered: [record(2)] }],
   ['acknowledged records reach each kafkajs group', { delivered: [record(1, 'other'), record(2)] }],
   ['planned changes repeat nothing for a kafkajs group without commits', { repeated: [record(1)] }],
+  ['a rewound kafkajs group receives its records again', { rewinds: [rewind] }],
   ['kafkajs groups receive no records from before their start', { excluded: [record(1)] }],
   ['kafkajs groups receive records in order', { delivered: [record(2), record(1)] }],
   ['kafkajs groups receive records in order', { delivered: [record(1), record(2), record(2, 'other')] }],

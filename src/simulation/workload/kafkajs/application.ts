@@ -5,8 +5,9 @@ import type { SeededRandom } from '../../../runtime/seeded-random.ts'
 import type { KafkajsHistory, KafkajsSend } from '../../kafkajs-history.ts'
 import { CLIENT_PORT } from '../../simulated-node.ts'
 import type { Simulation } from '../../simulation.ts'
-import { accessOf, type Balancer } from '../balancer.ts'
+import type { Balancer } from '../balancer.ts'
 import { KafkajsError } from './connection.ts'
+import { type KafkajsProcess, spawnKafkajs } from './process.ts'
 import { KafkajsProducer } from './producer.ts'
 
 export interface ApplicationOptions {
@@ -21,10 +22,14 @@ export interface ApplicationOptions {
 
 const RECORDS_MAX = 8
 const KEYS = 60
+const LOT_SENDS = 12
+/** As for a long computation. */
+const FREEZE_MS_MAX = 1_500
 
 export class KafkajsApplication {
   readonly options: ApplicationOptions
   readonly producer: KafkajsProducer
+  readonly #process: KafkajsProcess
   readonly #clock: Clock
   readonly #random: SeededRandom
   readonly #history: KafkajsHistory
@@ -32,7 +37,8 @@ export class KafkajsApplication {
 
   constructor(simulation: Simulation, history: KafkajsHistory, options: ApplicationOptions) {
     const { name, topic, idempotent } = options
-    const { world, clientId, bootstrap } = accessOf(simulation, name, options.balancer)
+    this.#process = spawnKafkajs(simulation, name, options.balancer)
+    const { world, clientId, bootstrap } = this.#process
     this.options = options
     this.#clock = world.clock
     this.#random = simulation.random.stream(`records of ${name}`)
@@ -57,29 +63,45 @@ export class KafkajsApplication {
     await Promise.all(Array.from({ length: this.options.concurrency }, loop))
   }
 
+  freeze(): void {
+    this.#process.freeze(this.#random.between(0, FREEZE_MS_MAX))
+  }
+
+  /** Queues sends, and freezes during a metadata refresh. If that names another broker, the next sends pass the queued ones. */
+  async sendAroundRefresh(furtherTopic: string): Promise<void> {
+    const queue = () => Array.from({ length: LOT_SENDS }, () => this.send('steady'))
+    const firstLot = queue()
+    const refreshed = this.producer.addTopic(furtherTopic)
+    await pause(this.#clock, this.#random.between(0, 2))
+    this.freeze()
+    await refreshed
+    await Promise.all([...firstLot, ...queue()])
+  }
+
+  /**
+   * On Kafka, kafkajs keeps the order of overlapping sends until it retries one, or connects to another leader. Nothing in the
+   * phase `steady` may cause either. After a node has stopped, only sends that await each other keep their order.
+   */
   async send(phase: KafkajsSend['phase']): Promise<void> {
     const { name, idempotent, hasKeys, concurrency } = this.options
     const labels = Array.from(
       { length: 1 + this.#random.below(RECORDS_MAX) },
       () => `${name}:${this.#next++}`,
     )
-    let error: string | null = null
+    const isSequential = hasKeys && concurrency === 1
+    const isExact = phase === 'steady' || phase === 'planned moves' || (idempotent && isSequential)
+    const isOrdered = phase === 'steady' ? hasKeys : isSequential && isExact
+    const send: KafkajsSend = { labels, isExact, isOrdered, phase, error: 'no result' }
+    this.#history.sends.push(send)
+
     try {
       await this.producer.send(
         labels.map((label) => ({ label, key: hasKeys ? this.#random.below(KEYS) : null })),
       )
+      send.error = null
     } catch (thrown) {
       if (!(thrown instanceof KafkajsError)) throw thrown
-      error = thrown.message
+      send.error = thrown.message
     }
-    const isOrdered = hasKeys && concurrency === 1
-    const isPlanned = phase === 'planned moves'
-    this.#history.sends.push({
-      labels,
-      isExact: isPlanned || (idempotent && isOrdered),
-      isOrdered: isOrdered && (isPlanned || idempotent),
-      phase,
-      error,
-    })
   }
 }

@@ -57,6 +57,7 @@ export function isConnectionRefused({ message }: KafkajsError): boolean {
 }
 
 export class ProducerCluster {
+  readonly furtherTopics: string[] = []
   readonly #world: ProducerWorld
   readonly #options: ProducerClusterOptions
   readonly #brokers = new Map<number, KafkajsConnection>()
@@ -165,15 +166,19 @@ export class ProducerCluster {
   }
 
   async #fetchMetadata(): Promise<void> {
-    const { clientId, topic: name } = this.#options
+    const { clientId, topic } = this.#options
     const source = await this.anyBroker()
-    const request = { topics: [{ name }], allowAutoTopicCreation: false }
+    const request = {
+      topics: [topic, ...this.furtherTopics].map((name) => ({ name })),
+      allowAutoTopicCreation: false,
+    }
     const { brokers, topics } = await source.request(metadata, VERSIONS.metadata, request)
     if (![...this.#brokers.values()].includes(source)) source.disconnect()
-    const partitions = topics.flatMap((topic) => topic.partitions)
-    for (const { errorCode } of [...topics, ...partitions]) throwIfFailed(errorCode)
+    for (const { errorCode } of [...topics, ...topics.flatMap(({ partitions }) => partitions)])
+      throwIfFailed(errorCode)
 
-    this.#leaders = partitions
+    this.#leaders = topics
+      .flatMap(({ name, partitions }) => (name === topic ? partitions : []))
       .sort((a, b) => a.partitionIndex - b.partitionIndex)
       .map(({ leaderId }) => leaderId)
     for (const broker of brokers)

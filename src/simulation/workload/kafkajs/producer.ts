@@ -91,6 +91,12 @@ export class KafkajsProducer {
     return this.#cluster.refresh()
   }
 
+  /** What a first send to another topic does before it writes. Each later refresh names that topic too. */
+  addTopic(name: string): Promise<void> {
+    this.#cluster.furtherTopics.push(name)
+    return this.refresh()
+  }
+
   /** Rejects with a `KafkajsError`. */
   async send(records: readonly KafkajsRecord[]): Promise<void> {
     const responded = new Set<KafkajsConnection>()

@@ -10,11 +10,12 @@ import type { KafkajsHistory, KafkajsTransaction } from '../../kafkajs-history.t
 import { CLIENT_PORT } from '../../simulated-node.ts'
 import type { Simulation } from '../../simulation.ts'
 import { FINAL_READER, TransactionHistory } from '../../transaction-history.ts'
-import { accessOf, type Balancer, type ClientAccess } from '../balancer.ts'
+import type { Balancer, ClientAccess } from '../balancer.ts'
 import { KAFKAJS_LEDGER, partitionsOf } from '../topics.ts'
 import { CommittedReader } from '../transactions/committed-reader.ts'
 import type { Workload } from '../workload.ts'
 import { KafkajsError } from './connection.ts'
+import { spawnKafkajs } from './process.ts'
 import { KafkajsProducer, type KafkajsRecord } from './producer.ts'
 import type { ProducerWorld } from './producer-cluster.ts'
 
@@ -58,7 +59,7 @@ class TransactionalApplication {
     this.#simulation = simulation
     this.#history = history
     this.#name = name
-    this.#access = accessOf(simulation, name, balancer)
+    this.#access = spawnKafkajs(simulation, name, balancer)
     this.#world = this.#access.world
     // A stopping node closes the connections of a shared address, and kafkajs does not retry a transaction's requests.
     if (balancer !== null) this.phase = 'faults'

@@ -13,6 +13,8 @@ export interface AssignmentOptions {
   readonly fromBeginning: boolean
   /** True if omitted. */
   readonly autoCommit?: boolean
+  /** With the default offsets of the partitions that have no commit. */
+  readonly onLookedUp?: (offsets: Offsets) => void
   readonly onCommitted?: (offsets: Offsets) => void
 }
 
@@ -53,6 +55,11 @@ export class Assignment {
     return this.#positions.get(partition)
   }
 
+  /** Whether the next fetch goes beyond a record that this assignment has received. */
+  hasAdvanced(partition: number): boolean {
+    return this.fetchOffset(partition) !== this.#committed.get(partition)
+  }
+
   markProcessed(partition: number, offset: number): void {
     this.#positions.set(partition, offset + 1)
   }
@@ -75,6 +82,7 @@ export class Assignment {
       .map((result) => result.partitionIndex)
     const byLeader = Map.groupBy(uncommitted, (partition) => this.#pool.leaders[partition] ?? -1)
     const defaults = await Promise.all([...byLeader].map(([leader, led]) => this.#listOffsets(leader, led)))
+    this.#options.onLookedUp?.(new Map(defaults.flat()))
     for (const [partition, offset] of new Map([...offsets, ...defaults.flat()]))
       if (offset >= 0) this.#committed.set(partition, offset)
   }

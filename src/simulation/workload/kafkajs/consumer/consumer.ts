@@ -124,6 +124,7 @@ export class KafkajsConsumer {
       await this.#options.eachMessage(message)
       member.assignment.markProcessed(partition, message.offset)
       await this.#heartbeat(member)
+      if (this.#options.isPaused?.()) break
     }
 
     if (messages.length > 0) await member.assignment.commit()

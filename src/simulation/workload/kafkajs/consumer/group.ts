@@ -4,10 +4,12 @@ import { topicByName } from '../../../../coordination/metadata/image/image.ts'
 import { DIRECT_MARKER } from '../../../../protocol/extensions/index.ts'
 import { pause } from '../../../../runtime/scheduling/waiting.ts'
 import type { SeededRandom } from '../../../../runtime/seeded-random.ts'
+import { rewindsTakeEffect } from '../../../invariants/kafkajs-groups.ts'
 import type { GroupPhase, KafkajsGroup, PlacedRecord } from '../../../kafkajs-group-history.ts'
 import { CLIENT_PORT } from '../../../simulated-node.ts'
 import type { Simulation } from '../../../simulation.ts'
-import { accessOf, type Balancer } from '../../balancer.ts'
+import type { Balancer } from '../../balancer.ts'
+import { type KafkajsProcess, sharesClientId, spawnKafkajs } from '../process.ts'
 import type { Offsets } from './assignment.ts'
 import { type ConsumerOptions, KafkajsConsumer } from './consumer.ts'
 import { DEFAULT_RETRY } from './retries.ts'
@@ -25,10 +27,17 @@ export interface GroupOptions {
 
 const MEMBER_COUNTS = [1, 1, 2, 2, 3, 4] as const
 const GATEWAY_SHARE = 0.7
-/** With the short one, a member follows its topic to another gateway within a run. */
+/** With the short one, a member refreshes its metadata within a run. */
 const METADATA_AGES_MS = [300_000, 4_000] as const
 /** Of the groups whose first member restarts before it has fetched. */
 const EARLY_STOP_SHARE = 0.3
+/** Of the groups that pause themselves before they have fetched. */
+const EARLY_PAUSE_SHARE = 0.3
+const PAUSE_MS_MAX = 6_000
+/** Longer than the shorter session timeouts. */
+const FREEZE_MS_MAX = 7_000
+/** A rewind goes back by at most this many of the group's records. */
+const REWOUND_RECORDS_MAX = 10
 /** The defaults of kafkajs make a run long, so most groups have shorter times. */
 const TIMES = [
   { sessionTimeoutMs: 30_000, rebalanceTimeoutMs: 60_000, heartbeatIntervalMs: 3_000, maxWaitMs: 5_000 },
@@ -52,6 +61,11 @@ const POLL_MS = 200
 /** The records that are still missing then count as lost. */
 const DELIVERY_MS_MAX = 80_000
 
+function raise(highest: Map<number, number>, offsets: Offsets): void {
+  for (const [partition, offset] of offsets)
+    highest.set(partition, Math.max(offset, highest.get(partition) ?? 0))
+}
+
 export class Group {
   readonly history: KafkajsGroup
   phase: GroupPhase = 'any faults'
@@ -62,11 +76,14 @@ export class Group {
   #handlerMsMax: number
   readonly #names: readonly string[]
   readonly #consumers = new Map<string, KafkajsConsumer>()
+  readonly #processes = new Map<string, KafkajsProcess>()
   readonly #joinedNames = new Set<string>()
   /** The highest acknowledged commit of each partition, or without commits the highest offset that was fetched from. */
   readonly #passedOffsets = new Map<number, number>()
   #hasBegunToJoin = false
   #hasJoined = false
+  #hasReadOn = false
+  #isPaused = false
   #isStopped = false
 
   constructor(simulation: Simulation, options: GroupOptions) {
@@ -78,8 +95,9 @@ export class Group {
       promised: [],
       excluded: [],
       delivered: [],
-      fetched: [],
+      skippedOffsets: new Map(),
       repeated: [],
+      rewinds: [],
       crashes: [],
     }
     this.#simulation = simulation
@@ -110,8 +128,9 @@ export class Group {
     return !this.#config.fromBeginning && !this.#hasBegunToJoin
   }
 
-  get haveAllJoined(): boolean {
-    return this.#joinedNames.size === this.#names.length
+  /** Whether each member has joined, and fetches. */
+  get isReading(): boolean {
+    return this.#joinedNames.size === this.#names.length && !this.#isPaused
   }
 
   hasPassed({ partition, offset }: PlacedRecord): boolean {
@@ -132,6 +151,36 @@ export class Group {
     this.#joinedNames.delete(name)
   }
 
+  freezeMember(): void {
+    this.#processes.get(this.#random.pick(this.#names))?.freeze(this.#random.between(0, FREEZE_MS_MAX))
+  }
+
+  /** Each member calls `consumer.pause`, as when its database is down. A deployment may come before the resume. */
+  async pauseMembers(): Promise<void> {
+    if (this.#isPaused) return
+    this.#simulation.transcript.note(this.history.id, 'pauses itself')
+    this.#isPaused = true
+    await pause(this.#simulation.clientClock(), this.#random.between(0, PAUSE_MS_MAX))
+    if (this.#random.chance(0.5)) {
+      for (const consumer of this.#consumers.values()) consumer.stop()
+      this.#joinedNames.clear()
+    }
+    this.#isPaused = false
+  }
+
+  /**
+   * A recent record that the group has committed, if there is one. Each partition is rewound only once, because a second rewind,
+   * or a delayed request for the first, could move the group forward.
+   */
+  pickRewindTarget(): PlacedRecord | null {
+    const { promised, rewinds } = this.history
+    const targets = promised.filter(
+      (record) => this.hasPassed(record) && !rewinds.some(({ partition }) => partition === record.partition),
+    )
+    if (!this.#config.autoCommit || targets.length === 0) return null
+    return this.#random.pick(targets.slice(-REWOUND_RECORDS_MAX))
+  }
+
   /** Stops the members once they have reached these records, or skipped them. */
   async stopAfter(records: readonly PlacedRecord[]): Promise<void> {
     // A slow handler could need longer for the backlog of a long run than the wait lasts.
@@ -139,15 +188,19 @@ export class Group {
     const clock = this.#simulation.clientClock()
     const endMs = clock.monotonicMs() + DELIVERY_MS_MAX
     const isReached = ({ partition, offset }: PlacedRecord): boolean =>
+      offset < (this.history.skippedOffsets.get(partition) ?? 0) ||
       this.history.delivered.some((one) => one.partition === partition && one.offset >= offset)
-    while (!records.every(isReached) && clock.monotonicMs() < endMs) await pause(clock, POLL_MS)
+    const isDone = (): boolean => records.every(isReached) && rewindsTakeEffect(this.history).length === 0
+    while (!isDone() && clock.monotonicMs() < endMs) await pause(clock, POLL_MS)
 
     this.#isStopped = true
     for (const consumer of this.#consumers.values()) consumer.stop()
   }
 
   async #supervise(name: string): Promise<void> {
-    const { world, clientId, bootstrap } = accessOf(this.#simulation, name, this.#options.balancer)
+    const process = spawnKafkajs(this.#simulation, name, this.#options.balancer)
+    const { world, clientId, bootstrap } = process
+    this.#processes.set(name, process)
     const { nodes } = this.#simulation
     while (!this.#isStopped) {
       const consumer = new KafkajsConsumer(world, {
@@ -160,11 +213,10 @@ export class Group {
             .toSorted((a, b) => Number(a.hasHungDisk) - Number(b.hasHungDisk))
             .map(({ host }) => ({ host, port: CLIENT_PORT })),
         countPartitions: () => this.#countPartitions(),
+        isPaused: () => this.#isPaused,
         eachMessage: async (message) => {
           this.history.delivered.push(message)
-          // Without a gateway, one of a member's fetchers can go on while another rejoins.
-          const mustBeNew = this.phase === 'planned' && !this.#config.autoCommit && this.#config.hasGateway
-          if (mustBeNew && this.hasPassed(message)) this.history.repeated.push(message)
+          if (this.#mustBeNew && this.hasPassed(message)) this.history.repeated.push(message)
           if (this.#handlerMsMax > 0) await pause(world.clock, this.#random.between(0, this.#handlerMsMax))
         },
       })
@@ -174,9 +226,13 @@ export class Group {
     }
   }
 
-  #onPassed(offsets: Offsets): void {
-    for (const [partition, offset] of offsets)
-      this.#passedOffsets.set(partition, Math.max(offset, this.#passedOffsets.get(partition) ?? 0))
+  /**
+   * Whether a group without commits may get no record again now. Without a gateway, one of a member's fetchers can go on while
+   * another rejoins. With a shared client id, no broker can tell whose fetches it serves.
+   */
+  get #mustBeNew(): boolean {
+    const { autoCommit, hasGateway } = this.#config
+    return this.phase === 'planned' && !autoCommit && hasGateway && !sharesClientId(this.#simulation)
   }
 
   #countPartitions(): number {
@@ -201,16 +257,21 @@ export class Group {
         this.#joinedNames.add(name)
         hasPartitions = partitions.length > 0
         if (!this.#hasJoined && this.#random.chance(EARLY_STOP_SHARE)) this.#consumers.get(name)?.stop()
+        if (!this.#hasJoined && this.#random.chance(EARLY_PAUSE_SHARE)) void this.pauseMembers()
         this.#hasJoined = true
       },
       onCommitted: (offsets: Offsets) => {
         note(`committed ${[...offsets].map((entry) => entry.join('@')).join(' ')}`)
-        this.#onPassed(offsets)
+        raise(this.#passedOffsets, offsets)
       },
-      onFetched: (offsets, batches) => {
-        if (this.#config.autoCommit) return
-        this.#onPassed(offsets)
-        this.history.fetched.push(...batches.flatMap(({ messages }) => messages))
+      onFetched: (offsets) => {
+        if (!this.#config.autoCommit) raise(this.#passedOffsets, offsets)
+      },
+      onReadingOn: () => {
+        this.#hasReadOn = !this.#config.autoCommit
+      },
+      onLookedUp: (offsets) => {
+        if (this.#hasReadOn) raise(this.history.skippedOffsets, offsets)
       },
       onFailure: ({ message }) => note(`stopped its fetchers: ${message}`),
       onCrash: ({ message: reason, restartMs }) => {

@@ -16,6 +16,7 @@ import type { Balancer } from '../../balancer.ts'
 import { OFFSETS } from '../../topics.ts'
 import type { Workload } from '../../workload.ts'
 import { Group } from './group.ts'
+import { GroupOperator } from './operator.ts'
 
 export const TOPIC = 'events'
 const PARTITIONS = 3
@@ -24,7 +25,19 @@ const GROUP_IDS = [['billing'], ['billing'], ['billing', 'shipping']] as const
 const CLIENT = { retryMs: 60_000, requestTimeoutMs: 2_000, connectTimeoutMs: 1_000 }
 const PADDING_BYTES = [0, 100, 400, 2_000] as const
 const WRITE_MS_MAX = 500
-const CHANGE_MS_MAX = 12_000
+const CHANGES = [
+  'restart',
+  'restart',
+  'grow',
+  'grow',
+  'freeze',
+  'own pause',
+  'pause',
+  'rewind',
+  'rewind',
+] as const
+const CHANGE_MS_MAX = 6_000
+const PAUSE_MS_MAX = 4_000
 const POLL_MS = 200
 const FROM_BEGINNING_SHARE = 0.5
 /** Of the seeds that also have a group that starts at the end and never commits. */
@@ -40,6 +53,7 @@ export class KafkajsGroups implements Workload {
   readonly #random: SeededRandom
   readonly #cluster: Cluster
   readonly #producer: Producer
+  readonly #operator: GroupOperator
   readonly #groups: readonly Group[]
   /** The partitions that the producer keeps writing to. */
   readonly #begun = new Set([0])
@@ -54,6 +68,7 @@ export class KafkajsGroups implements Workload {
     this.#random = simulation.random.stream('kafkajs groups')
     this.#cluster = simulation.client(TOPIC, CLIENT)
     this.#producer = new Producer(balancer?.client('writer', CLIENT) ?? this.#cluster)
+    this.#operator = new GroupOperator(simulation)
     const onJoining = (): void => this.#beginPartition()
     const fromBeginning = this.#random.chance(FROM_BEGINNING_SHARE)
     const options = { topic: TOPIC, balancer, onJoining }
@@ -74,9 +89,7 @@ export class KafkajsGroups implements Workload {
 
     const awaitHealthy = () => awaitFullIsr(this.#simulation, this.#cluster, [...topics, TOPIC, OFFSETS.name])
     this.#start()
-    await this.#until(
-      () => this.#arePromisedRecords && this.#groups.every(({ haveAllJoined }) => haveAllJoined),
-    )
+    await this.#until(() => this.#arePromisedRecords && this.#groups.every(({ isReading }) => isReading))
     await awaitHealthy()
     await this.#during('planned', () => this.#deploy())
     await this.#loseCoordinator()
@@ -93,6 +106,7 @@ export class KafkajsGroups implements Workload {
       if (!isOver() && this.#groups.every(({ phase }) => phase === 'any faults')) await this.#change()
     }
 
+    await this.#operator.resumeAll()
     await this.#until(() => this.#arePromisedRecords)
     this.#isWriting = false
     await this.#writing
@@ -103,7 +117,7 @@ export class KafkajsGroups implements Workload {
 
   /** Resolves when each group has passed a new record of every partition. */
   awaitProgress(): Promise<void> {
-    return this.#during('majority serves', () => this.#awaitCommits())
+    return this.#during('majority serves', () => this.#operator.resumeAll().then(() => this.#awaitCommits()))
   }
 
   async #during(phase: GroupPhase, work: () => Promise<void>): Promise<void> {
@@ -131,7 +145,7 @@ export class KafkajsGroups implements Workload {
     await this.#awaitCommits()
     for (const group of this.#groups) group.restartMember()
     await this.#awaitCommits()
-    await this.#until(() => this.#groups.every(({ haveAllJoined }) => haveAllJoined))
+    await this.#until(() => this.#groups.every(({ isReading }) => isReading))
   }
 
   async #loseCoordinator(): Promise<void> {
@@ -150,11 +164,30 @@ export class KafkajsGroups implements Workload {
   }
 
   async #change(): Promise<void> {
-    if (this.#partitionCount === PARTITIONS_MAX || this.#random.chance(0.5)) {
-      this.#random.pick(this.#groups).restartMember()
-      return
+    const group = this.#random.pick(this.#groups)
+    switch (this.#random.pick(CHANGES)) {
+      case 'restart':
+        return group.restartMember()
+      case 'grow':
+        return await this.#grow()
+      case 'freeze':
+        return group.freezeMember()
+      case 'own pause':
+        return await group.pauseMembers()
+      case 'pause':
+        await this.#operator.pause(group.history.id)
+        this.#beginPartition()
+        await this.#cluster.pause(this.#random.between(0, PAUSE_MS_MAX))
+        return await this.#operator.resumeAll()
+      case 'rewind': {
+        const target = group.pickRewindTarget()
+        if (target !== null) await this.#operator.rewind(group.history, target)
+      }
     }
+  }
 
+  async #grow(): Promise<void> {
+    if (this.#partitionCount === PARTITIONS_MAX) return
     const count = this.#partitionCount + 1
     const grow = () => new Admin(this.#cluster).createPartitions([{ topic: TOPIC, count }], ONCE)
     try {

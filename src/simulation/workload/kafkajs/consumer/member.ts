@@ -34,8 +34,12 @@ export interface MemberOptions extends AssignmentOptions {
   readonly maxBytes: number
   readonly maxBytesPerPartition: number
   readonly maxWaitMs: number
+  /** Whether the application has called `pause` for the topic. */
+  readonly isPaused?: () => boolean
   readonly onJoining?: () => void
-  readonly onFetched?: (offsets: Offsets, batches: readonly Batch[]) => void
+  /** A fetch is about to go beyond records without a commit. */
+  readonly onReadingOn?: () => void
+  readonly onFetched?: (offsets: Offsets) => void
   /** `partitionCount` is that of the cached metadata. The member does not fetch the partitions beyond it. */
   readonly onJoined?: (memberId: string, partitions: readonly number[], partitionCount: number) => void
 }
@@ -135,11 +139,13 @@ export class Member {
       const offset = this.assignment.fetchOffset(partition)
       if (offset !== undefined) offsets.set(partition, offset)
     }
-    if (offsets.size === 0) {
+    if (offsets.size === 0 || this.#options.isPaused?.()) {
       await pause(this.#clock, maxWaitMs)
       return []
     }
 
+    if (offsets.keys().some((partition) => this.assignment.hasAdvanced(partition)))
+      this.#options.onReadingOn?.()
     const broker = await this.#pool.findBroker(brokerId)
     const partitions = this.#pool.shuffled([...offsets]).map(([partition, offset]) => ({
       partition,
@@ -163,9 +169,9 @@ export class Member {
       return []
     }
     throwFirstError('Fetch', results)
-    const batches = results.map((result) => toBatch(result, offsets.get(result.partitionIndex) ?? 0))
-    this.#options.onFetched?.(offsets, batches)
-    return batches
+    this.#options.onFetched?.(offsets)
+    if (this.#options.isPaused?.()) return []
+    return results.map((result) => toBatch(result, offsets.get(result.partitionIndex) ?? 0))
   }
 
   async #heartbeat(): Promise<void> {
