@@ -81,11 +81,6 @@ function explainRemoval(command: GroupCommand, member: AnyMember): Explanation {
     case 'session-expired': {
       if (command.isRebalanceTimeout)
         return late(`give up its ${'processId' in member ? 'tasks' : 'partitions'}`)
-      if (command.isDisconnected)
-        return [
-          'session-timeout',
-          'was removed: a rebalance was waiting for it, and its client has no connection',
-        ]
       const timeoutMs = sessionTimeoutOf(member)
       const timeout = timeoutMs === undefined ? '' : ` of ${durationText(timeoutMs)}`
       return ['session-timeout', `was removed: it sent no heartbeat within its session timeout${timeout}`]

@@ -217,8 +217,6 @@ export type GroupEvent =
        * member.
        */
       readonly isRebalanceTimeout?: true
-      /** Set if the member is removed early, because its client has no connection. */
-      readonly isDisconnected?: true
     }
   /** No client joined with an assigned member id. */
   | { readonly type: 'pending-member-expired'; readonly groupId: string; readonly memberId: string }

@@ -4,7 +4,6 @@
  * A draft lives within one call of `decide`.
  */
 
-import { removableTag } from '../../protocol/extensions/groups/group-tags.ts'
 import { type ClassicGroup, type Member, metadataFor } from './classic-group.ts'
 import type { GroupEvent, GroupReply, GroupsContext, GroupsDecision, TimerChange } from './decision.ts'
 import { timerKey } from './decision.ts'
@@ -79,7 +78,6 @@ export function persistGroup(draft: GroupDraft): void {
     sessionTimeout: member.sessionTimeoutMs,
     subscription: metadataFor(member, group.protocolName),
     assignment: member.assignment,
-    ...removableTag.write(Number(member.needsRejoinHelp && member.instanceId === null)),
   }))
   const stored: GroupMetadataValue = {
     protocolType: group.protocolType ?? '',

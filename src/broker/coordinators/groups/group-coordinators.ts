@@ -33,7 +33,6 @@ const FEATURES = { consumer: GROUP_FEATURE, share: SHARE_FEATURE, streams: STREA
 type Services = GroupServices & {
   readonly shares: { readonly persister: SharePersister }
   readonly absentMembers: { onRebalanceChanged(groupId: string): void }
-  readonly disconnectedMembers: { onRebalance(groupId: string): void }
 }
 
 export class GroupCoordinators extends CoordinatorRegistry<GroupTypes> {
@@ -64,10 +63,7 @@ export class GroupCoordinators extends CoordinatorRegistry<GroupTypes> {
           )
         },
         (groupIds) => this.#onEvicted(groupIds),
-        (groupId) => {
-          services().absentMembers.onRebalanceChanged(groupId)
-          services().disconnectedMembers.onRebalance(groupId)
-        },
+        (groupId) => services().absentMembers.onRebalanceChanged(groupId),
       ),
       commitTimeoutMs: () => services().settings.number('offsets.commit.timeout.ms'),
       periodic: {

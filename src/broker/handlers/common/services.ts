@@ -16,7 +16,6 @@ import type { WorkReporter } from '../../controller/broker-side/work-reporter.ts
 import type { ClusterHealth } from '../../controller/cluster-health.ts'
 import type { Controller } from '../../controller/controller.ts'
 import type { AbsentMembers } from '../../coordinators/groups/absent-members.ts'
-import type { DisconnectedMembers } from '../../coordinators/groups/disconnected-members.ts'
 import type { GroupCoordinators } from '../../coordinators/groups/group-coordinators.ts'
 import type { ReadPositions } from '../../coordinators/groups/read-positions.ts'
 import type { ReadQueries } from '../../coordinators/groups/read-queries.ts'
@@ -82,7 +81,6 @@ export interface BrokerServices {
   readonly repairs: LogRepairs
   readonly groups: GroupCoordinators
   readonly absentMembers: AbsentMembers
-  readonly disconnectedMembers: DisconnectedMembers
   readonly work: WorkReporter
   readonly boundsConnections: ReusedConnections
   readonly clientReads: ClientReads

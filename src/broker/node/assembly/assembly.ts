@@ -17,7 +17,6 @@ import { ProducerIdManager } from '../../controller/broker-side/producer-id-mana
 import { WorkReporter } from '../../controller/broker-side/work-reporter.ts'
 import { Controller } from '../../controller/controller.ts'
 import { AbsentMembers } from '../../coordinators/groups/absent-members.ts'
-import { DisconnectedMembers } from '../../coordinators/groups/disconnected-members.ts'
 import { GroupCoordinators } from '../../coordinators/groups/group-coordinators.ts'
 import { BOUNDS_TIMEOUT_MS } from '../../coordinators/groups/partition-bounds.ts'
 import { ReadPositions } from '../../coordinators/groups/read-positions.ts'
@@ -203,7 +202,6 @@ function createPartitions(
 function closeServices(services: BrokerServices): void {
   const parts = [
     services.absentMembers,
-    services.disconnectedMembers,
     services.readPositions,
     services.readQueries,
     services.clientReads,
@@ -255,7 +253,6 @@ function createGroupServices(
   BrokerServices,
   | 'groups'
   | 'absentMembers'
-  | 'disconnectedMembers'
   | 'boundsConnections'
   | 'clientReads'
   | 'readQueries'
@@ -267,7 +264,6 @@ function createGroupServices(
   return {
     groups: new GroupCoordinators(services),
     absentMembers: new AbsentMembers(services),
-    disconnectedMembers: new DisconnectedMembers(services),
     boundsConnections: new ReusedConnections(services, 'start-offsets', BOUNDS_TIMEOUT_MS),
     clientReads: new ClientReads(services, world.clock),
     readQueries: new ReadQueries(services),

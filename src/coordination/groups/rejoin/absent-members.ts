@@ -11,7 +11,7 @@
 import { assert } from '../../../common/assert.ts'
 import type { TopicPartition } from '../../../common/partitions.ts'
 import { ANY_OFFSET } from '../../../protocol/extensions/groups/absent-members.ts'
-import { absentMsTag, removableTag } from '../../../protocol/extensions/groups/group-tags.ts'
+import { absentMsTag } from '../../../protocol/extensions/groups/group-tags.ts'
 import { coordinationLimits } from '../../limits.ts'
 import { type ClassicGroup, type Member, usesConsumerProtocolType } from '../classic-group.ts'
 import { assignedPartitions } from '../consumer/classic-protocol.ts'
@@ -85,15 +85,6 @@ export function rebalancingMembers(
     .filter(({ positions }) => positions.length > 0)
 }
 
-/** The members that a rebalance is waiting for, and that may be removed if they have no connection. */
-export function removableMembers(group: ClassicGroup): Member[] {
-  if (group.phase !== 'PreparingRebalance') return []
-  return (group.stored?.members ?? [])
-    .filter((stored) => removableTag.read(stored) > 0)
-    .flatMap(({ memberId }) => group.members.get(memberId) ?? [])
-    .filter(({ joining }) => joining === null)
-}
-
 /**
  * Omits each member that shares its client id, its host and a partition with another, present member of `groups`. It runs several
  * times in each rebalance, so a member with another client id costs only one lookup.
@@ -154,11 +145,8 @@ export function decideAbsenceIntervalEnded(
     // A removed member stays in the record until the rebalance completes.
     const isAbsent = group.absentMembers.has(stored.memberId) || !group.members.has(stored.memberId)
     const absentMs = isAbsent ? absentMsTag.read(stored) + coordinationLimits.absenceIntervalMs : 0
-    const tags = [
-      absentMsTag.write(Math.min(absentMs, stored.sessionTimeout)),
-      removableTag.write(removableTag.read(stored)),
-    ]
-    return { ...stored, _unknownTaggedFields: tags.flatMap((tagged) => tagged._unknownTaggedFields ?? []) }
+    const { _unknownTaggedFields = [] } = absentMsTag.write(Math.min(absentMs, stored.sessionTimeout))
+    return { ...stored, _unknownTaggedFields }
   })
   const before = storedAbsences(group)
   if (members.every((member) => absentMsTag.read(member) === (before.get(member.memberId) ?? 0)))

@@ -5,9 +5,6 @@ import { type CountTag, countTag, type Tagged } from '../forwarding-tags.ts'
 /** Of a member in GroupMetadata: how long the member has been absent. */
 export const absentMsTag: CountTag = countTag(PRIVATE_TAGS.groupMetadataMember.absentMs)
 
-/** Of a member in GroupMetadata: 1 if its client holds no lease on its partitions, so that it may be removed before its session ends. */
-export const removableTag: CountTag = countTag(PRIVATE_TAGS.groupMetadataMember.removable)
-
 /** Of an OffsetCommit: the partitions from this index on did not exist when the group began to read the topic. */
 export const partitionCountTag: CountTag = countTag(PRIVATE_TAGS.offsetCommitRecord.partitionCount)
 

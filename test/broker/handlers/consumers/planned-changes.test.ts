@@ -45,19 +45,15 @@ it('a stopping gateway ends a fetch with the error after which kafkajs can still
   expect(await run(polling)).toEqual({ 0: 'REBALANCE_IN_PROGRESS' })
 })
 
-it.each([
-  ['kafkajs without a connection', KAFKAJS, ['coordinator', 'leader'], false],
-  ['kafkajs with a connection to another node', KAFKAJS, ['coordinator'], true],
-  ['a client that takes its session for a lease', {}, ['coordinator', 'leader'], true],
-])('a rebalance that waits for %s', async (_whom, options, dropped, takesSession) => {
+it('a rebalance waits for the session of a kafkajs member without a connection, which may be in its handler', async () => {
   const { member, simulation, moveCoordinator } = await groupCluster()
-  const gone = await member({ ...options, clientId: 'gone' })
+  const gone = await member({ ...KAFKAJS, clientId: 'gone' })
   await gone.join()
   await gone.fetch(0)
   await moveCoordinator([3, 1, 2])
-  for (const name of dropped) gone[name].drop()
+  gone.crash()
 
   const startMs = simulation.queue.nowMs
   await (await member({ node: 3 })).join()
-  expect(simulation.queue.nowMs - startMs > SESSION_MS / 2).toBe(takesSession)
+  expect(simulation.queue.nowMs - startMs).toBeGreaterThan(SESSION_MS - 2_000)
 })
