@@ -115,6 +115,15 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Retention will soon delete records of {{ $labels.topic }} that {{ $labels.consumergroup }} has not read."
+      - alert: SluiceDeadLettersExpiring
+        # The alert above covers a topic that a group reads, or whose letters have been resent.
+        expr: |
+          max by (job, topic) (sluice_dead_letters_retention_used_ratio) >= 0.75
+          unless on (job, topic) sluice_group_retention_used_ratio
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "Retention will soon delete dead letters of {{ $labels.topic }} that no group has read."
       - alert: SluiceEventLoopSaturated
         expr: kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent < 0.1
         for: 10m

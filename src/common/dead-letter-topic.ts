@@ -11,17 +11,9 @@ export const DEAD_LETTER_RETENTION: Readonly<Record<string, string>> = {
   'retention.bytes': '-1',
 }
 
-/** By the default names of Sluice, and of Spring before and since its version 3.3. */
+/** By the default names of Sluice, and of Spring before and since its version 3.3. A name is a guess, so it only chooses what is listed or warned of. */
 export function isDeadLetterTopic(name: string): boolean {
   return name.startsWith(DEAD_LETTER_TOPIC_PREFIX) || /(-dlt|\.DLT)$/.test(name)
-}
-
-/** The configs for a new topic. A dead letter topic has no limit of time or size but those in `configs`. */
-export function withLetterRetention(
-  name: string,
-  configs: Readonly<Record<string, string>> = {},
-): Readonly<Record<string, string>> {
-  return isDeadLetterTopic(name) ? { ...DEAD_LETTER_RETENTION, ...configs } : configs
 }
 
 /** For a group's topic. A letter is larger than its record, which may have been compressed. */

@@ -200,13 +200,24 @@ it('lists the letters of all topics in the same columns', async () => {
   expect(lines.map((line) => line.search(/SOURCE|orders-0/))).toEqual([column, column, column])
 })
 
-it('keeps letters in a topic that the CLI or the broker creates, unless it was given a retention', async () => {
-  await using shop = await startWithTopic()
-  await shop.must('topic create dlq.brief -c retention.ms=1d')
-  const topics = ['dlq.g', 'dlq.automatic', 'orders-dlt', 'dlq.brief', 'automatic']
+it("takes no retention from a topic's name, and warns before its unread letters expire", async () => {
+  const configs = { 'log.cleaner.backoff.ms': 3_600_000, 'log.retention.check.interval.ms': 3_600_000 }
+  await using shop = await startWithTopic({ configs })
+  await shop.must('topic create dlq.kept -c retention.ms=-1')
+  const topics = ['dlq.g', 'dlq.kept', 'orders-dlt', 'automatic']
   for (const topic of topics) await shop.send(topic, letterOf(0))
-  await shop.world.advance('30d')
+  const warned = async () => (await shop.sluice('doctor')).output.match(/(?<=dead letters of topic )[^,]+/g)
+  expect(await warned()).toEqual(['dlq.g', 'orders-dlt'])
+  await shop.resend()
+  expect(await warned()).toEqual(['orders-dlt'])
+
+  await shop.world.advance('6d')
+  const used = (topic: string) => shop.metric('sluice_dead_letters_retention_used_ratio', topic, 'topic')
+  expect(await used('orders-dlt')).toBeGreaterThan(0.75)
+  expect({ kept: await used('dlq.kept'), other: await used('automatic') }).toEqual({ kept: 0, other: null })
+
+  await shop.world.advance('9d')
   const counts = []
   for (const topic of topics) counts.push((await shop.values(topic)).length)
-  expect(counts).toEqual([1, 1, 1, 0, 0])
+  expect(counts).toEqual([0, 1, 0, 0])
 })

@@ -8,7 +8,6 @@ import {
 } from '../../client/index.ts'
 import { Admin, type Cluster, describeTopics, ONCE, type TopicLayout } from '../../client/internal.ts'
 import { withoutUnits } from '../../common/config/units.ts'
-import { withLetterRetention } from '../../common/dead-letter-topic.ts'
 import { describeAmount, describeTopicDeletion } from '../impact/losses.ts'
 import { orUnknown, type RecordCounter, withCounter } from '../impact/record-counter.ts'
 import { sum } from '../partial-results.ts'
@@ -47,7 +46,7 @@ export async function createTopic(
         partitions: request.partitions ?? BROKER_DEFAULT,
         replicationFactor: request.replicationFactor ?? BROKER_DEFAULT,
       }
-  const configs = withLetterRetention(name, withoutUnits(request.configs))
+  const configs = withoutUnits(request.configs)
   try {
     const [created] = (await new Admin(cluster).createTopics([{ name, ...layout, configs }], ONCE)) as [
       CreatedTopic,

@@ -7,7 +7,6 @@
  * of all partitions (`describe/gateway.ts`).
  */
 
-import { withLetterRetention } from '../../common/dead-letter-topic.ts'
 import {
   describeMetadata,
   requestsAllTopics,
@@ -50,7 +49,7 @@ function missingTopics(request: MetadataRequest, call: Call<MetadataResponseInpu
       continue
     if (name === '__consumer_offsets') specs.set(name, offsetsTopic(broker))
     else if (!isInternalTopic(name))
-      specs.set(name, { name, partitions: -1, replicationFactor: -1, configs: withLetterRetention(name) })
+      specs.set(name, { name, partitions: -1, replicationFactor: -1, configs: {} })
   }
   return [...specs.values()]
 }

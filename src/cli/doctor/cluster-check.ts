@@ -15,6 +15,7 @@ import {
 import { withTimeout } from '../../runtime/scheduling/waiting.ts'
 import { fetchUpgradePlan } from '../cluster/cluster.ts'
 import { describeError } from '../context.ts'
+import { checkDeadLetters } from './dead-letter-check.ts'
 import { checkSharedAddresses } from './shared-address-check.ts'
 import { checkThrottles } from './throttle-check.ts'
 
@@ -154,7 +155,10 @@ export async function checkCluster(cluster: Cluster, options: ClusterOptions): P
   )
   // A broker that has not responded would only time out again.
   if (versions.size === running.length)
-    await attempt('The feature levels', checkUpgrades(findings, cluster, versions))
+    await Promise.all([
+      attempt('The feature levels', checkUpgrades(findings, cluster, versions)),
+      attempt('The dead letter topics', checkDeadLetters(findings, cluster)),
+    ])
 
   reports.sort((a, b) => a.nodeId - b.nodeId)
   const shared = [...findings.all, ...reports.flatMap(({ clusterFindings }) => clusterFindings)]

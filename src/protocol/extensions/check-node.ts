@@ -21,6 +21,7 @@ export const CHECKS = [
   'monitoring',
   'upgrades',
   'clients',
+  'dead-letters',
   'shared-address',
 ] as const
 export type Check = (typeof CHECKS)[number]

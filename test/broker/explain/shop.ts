@@ -17,15 +17,15 @@ export async function startShop({ configs = {}, ...options } = {}) {
   collecting.mockRestore()
   return Object.assign(shopOn(world), {
     [Symbol.asyncDispose]: () => world.close(),
-    /** Null if no node has such a series for the group. */
-    async metric(name: string, group = 'billing') {
+    /** Null if no node has a series with this label. */
+    async metric(name: string, value = 'billing', label = 'consumergroup') {
       const scrapes = [...registries].map((registry) => registry.scrape(10_000))
       const families = (await world.settled(Promise.all(scrapes)))
         .flat()
         .filter((family) => family.name === name)
       return (
-        families.flatMap(({ samples }) => samples).find(({ labels }) => labels.consumergroup === group)
-          ?.value ?? null
+        families.flatMap(({ samples }) => samples).find(({ labels }) => labels[label] === value)?.value ??
+        null
       )
     },
   })

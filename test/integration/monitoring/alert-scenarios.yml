@@ -123,6 +123,18 @@ tests:
           - { labels: '{alertname="SluiceConsumerFailing",consumergroup="failing"}', value: 1 }
           - { labels: '{alertname="SluiceConsumerDown",consumergroup="down"}', value: 1 }
           - { labels: '{alertname="SluiceUnreadRecordsExpiring",consumergroup="late"}', value: 1 }
+  - name: dead letters
+    interval: 1m
+    input_series:
+      - { series: 'sluice_dead_letters_retention_used_ratio{job="s",topic="old-dlt",partition="0"}', values: 0.8x10 }
+      - { series: 'sluice_dead_letters_retention_used_ratio{job="s",topic="new-dlt",partition="0"}', values: 0.1x10 }
+      - { series: 'sluice_dead_letters_retention_used_ratio{job="s",topic="read-dlt",partition="0"}', values: 0.8x10 }
+      - { series: 'sluice_group_retention_used_ratio{job="s",consumergroup="g",topic="read-dlt"}', values: 0x10 }
+    promql_expr_test:
+      - expr: count by (alertname, topic) (ALERTS{alertstate="firing",topic!=""})
+        eval_time: 5m
+        exp_samples:
+          - { labels: '{alertname="SluiceDeadLettersExpiring",topic="old-dlt"}', value: 1 }
   - name: replication slots
     interval: 1m
     input_series:

@@ -102,6 +102,17 @@ const busyGateway: Case = {
 
 export const doctorClusterCases: Record<string, Case> = {
   'a gateway that is too busy': busyGateway,
+  'dead letters that will expire': {
+    covers: ['Retention will delete the dead letters'],
+    async cause(stage) {
+      await stage.run('sluice topic create orders-dlt')
+      await stage.settled(stage.client().producer().send('orders-dlt', { value: 'letter' }))
+    },
+    report: 'doctor',
+    finding: /dead letters of topic orders-dlt/,
+    remedy: /or keep them: (sluice topic alter .*)$/,
+    follow: (stage, [command]) => stage.run(command),
+  },
   'a DENY with a star': starredAcl('deny'),
   'an ALLOW with a star': starredAcl('allow'),
   'a quota with a star': {

@@ -8,6 +8,7 @@ import { BackupWatch } from '../../backup/backup-watch.ts'
 import type { BrokerServices } from '../../handlers/common/services.ts'
 import { collectLag } from '../../monitoring/consumer-lag.ts'
 import { collectCorruptRanges, registerCorruptionMetrics } from '../../monitoring/corruption-metrics.ts'
+import { collectDeadLetters } from '../../monitoring/dead-letter-metrics.ts'
 import { collectLeaderWaits } from '../../monitoring/leader-wait-metrics.ts'
 import { MetadataChangeLog } from '../../monitoring/metadata-change-log.ts'
 import { registerObjectStoreMetrics } from '../../monitoring/object-store-metrics.ts'
@@ -35,6 +36,7 @@ async function collect(scrape: Scrape, services: BrokerServices, quorum: Cluster
   if (isActive) await runInSlices(clock, collectTopics(scrape, image))
   await runInSlices(clock, traffic.collect(scrape))
   await runInSlices(clock, collectReplicas(scrape, nodeId, partitions.all()))
+  await collectDeadLetters(scrape, partitions.all(), world.calendar.wallMs())
   const states = groups.running.filter((one) => one.unavailableCode === 0).map(({ state }) => state)
   await collectLag(scrape, services, states)
 }
