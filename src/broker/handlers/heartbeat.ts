@@ -3,32 +3,26 @@
 import { heartbeat } from '../../protocol/messages/heartbeat.ts'
 import { requestNeeds } from '../clients/client-profile.ts'
 import { replyBody } from '../coordinators/groups/group-coordinators.ts'
+import { clientOf } from '../requests/call.ts'
 import { needsGroup } from './common/access.ts'
 import { errorResponses } from './common/error-responses.ts'
-import { type AccessTo, continueAfter, serve } from './common/handler.ts'
-import { withholdsError, withholdsErrorInBatch } from './consumers/withheld-heartbeat-errors.ts'
-import { followMember } from './groups/read-positions.ts'
+import { type AccessTo, serve } from './common/handler.ts'
+import { withholdsError } from './consumers/withheld-heartbeat-errors.ts'
 
 const access: AccessTo<typeof heartbeat> = needsGroup('READ', errorResponses.Heartbeat)
 
 export const heartbeatHandler = serve(heartbeat, access, (request, call) => {
-  const { broker, connection, apiVersion } = call
+  const { broker, apiVersion } = call
   const needsRejoinHelp = requestNeeds('Heartbeat', call).rejoinHelp
-  if (needsRejoinHelp) broker.startTickets.onMemberRequest(connection, request.memberId)
-  followMember(request, call)
+  if (needsRejoinHelp)
+    broker.groups.memberConnections.onRequest(request.memberId, call.connection, clientOf(call).principal)
   broker.groups.request(
     request.groupId,
     (token) => ({ type: 'heartbeat', token, apiVersion, request, needsRejoinHelp }),
     (reply) => {
       const body = replyBody(reply, 'heartbeat')
-      const respond = (isWithheld: boolean): void => call.reply(isWithheld ? { ...body, errorCode: 0 } : body)
-      if (!needsRejoinHelp || body.errorCode === 0) respond(false)
-      else if (withholdsError(body.errorCode, request, call)) respond(true)
-      else {
-        const withholding = withholdsErrorInBatch(body.errorCode, request, call)
-        if (withholding === null) respond(false)
-        else continueAfter(call, withholding, respond)
-      }
+      const isWithheld = needsRejoinHelp && withholdsError(body.errorCode, request, call)
+      call.reply(isWithheld ? { ...body, errorCode: 0 } : body)
     },
   )
 })

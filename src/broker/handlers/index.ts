@@ -31,10 +31,10 @@ import { endTxnHandler } from './end-txn.ts'
 import { explainHandler } from './explain.ts'
 import { fetchHandler } from './fetch.ts'
 import { findCoordinatorHandler } from './find-coordinator.ts'
+import { findReadersHandler, reportPositionsHandler } from './groups/commitless-reads.ts'
 import { holdHandlers } from './groups/holds.ts'
 import { groupHandlers } from './groups/index.ts'
 import { lagHandlers } from './groups/lag.ts'
-import { readPositionsHandler, reportPositionsHandler } from './groups/read-positions.ts'
 import { heartbeatHandler } from './heartbeat.ts'
 import { incrementalAlterConfigsHandler } from './incremental-alter-configs.ts'
 import { initProducerIdHandler } from './init-producer-id.ts'
@@ -132,7 +132,7 @@ export const handlers: readonly Handler[] = [
   readReplicaHandler,
   replicaPushHandler,
   absentMembersHandler,
-  readPositionsHandler,
+  findReadersHandler,
   reportPositionsHandler,
   startTicketHandler,
   ...lagHandlers,

@@ -16,7 +16,6 @@ import { clientOf } from '../requests/call.ts'
 import { needsGroup } from './common/access.ts'
 import { type AccessTo, type Call, serve } from './common/handler.ts'
 import { onJoined } from './consumers/withheld-heartbeat-errors.ts'
-import { afterStopping, followMember } from './groups/read-positions.ts'
 
 /** Formats a version 4 UUID, the suffix of a member id (KIP-394). */
 function dashedUuid(bytes: Buffer): string {
@@ -49,13 +48,9 @@ function join(request: JoinGroupRequest, call: Call<JoinGroupResponseInput>): vo
     (reply) => {
       const body = replyBody(reply, 'join-group')
       if (needsRejoinHelp && body.errorCode === 0) onJoined(call.connection)
-      if (body.errorCode === 0)
-        followMember({ groupId: request.groupId, memberId: body.memberId ?? '' }, call)
       call.reply(body)
     },
   )
 }
 
-export const joinGroupHandler = serve(joinGroup, access, (request, call) =>
-  afterStopping([request], call, () => join(request, call)),
-)
+export const joinGroupHandler = serve(joinGroup, access, join)

@@ -7,21 +7,13 @@ import { replyBody } from '../coordinators/groups/group-coordinators.ts'
 import { needsGroup } from './common/access.ts'
 import { errorResponses } from './common/error-responses.ts'
 import { type AccessTo, serve } from './common/handler.ts'
-import { afterStopping } from './groups/read-positions.ts'
 
 const access: AccessTo<typeof leaveGroup> = needsGroup('READ', errorResponses.LeaveGroup)
 
-export const leaveGroupHandler = serve(leaveGroup, access, (request, call) => {
-  const { groupId, memberId, members } = request
-  const leaving = [...new Set([memberId, ...members.map((member) => member.memberId)])].map((id) => ({
-    groupId,
-    memberId: id,
-  }))
-  afterStopping(leaving, call, () =>
-    call.broker.groups.request(
-      request.groupId,
-      (token) => ({ type: 'leave-group', token, apiVersion: call.apiVersion, request }),
-      (reply) => call.reply(replyBody(reply, 'leave-group')),
-    ),
-  )
-})
+export const leaveGroupHandler = serve(leaveGroup, access, (request, call) =>
+  call.broker.groups.request(
+    request.groupId,
+    (token) => ({ type: 'leave-group', token, apiVersion: call.apiVersion, request }),
+    (reply) => call.reply(replyBody(reply, 'leave-group')),
+  ),
+)

@@ -24,6 +24,7 @@ const access: AccessTo<typeof offsetCommit> = allOf(
 export const offsetCommitHandler = serve(offsetCommit, access, (request, call) => {
   const { groups, world } = call.broker
   const startedMs = world.clock.monotonicMs()
+  groups.memberConnections.onPossibleCommit(request.memberId)
   const onReply = (reply: GroupReply): void => {
     const body = replyBody(reply, 'offset-commit')
     const isAccepted = body.topics?.[0]?.partitions?.[0]?.errorCode === 0

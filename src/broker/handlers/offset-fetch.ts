@@ -6,7 +6,6 @@
  * that a crash could lose.
  */
 
-import type { TopicPartition } from '../../common/partitions.ts'
 import {
   fetchOffsets,
   fetchOffsetsError,
@@ -14,6 +13,7 @@ import {
   offsetFetchResponse,
   type RequestedGroup,
   requestedGroups,
+  type ShownStarts,
 } from '../../coordination/groups/describe/offset-fetch.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { type OffsetFetchResponseInput, offsetFetch } from '../../protocol/messages/offset-fetch.ts'
@@ -21,9 +21,8 @@ import { ZERO_UUID } from '../../protocol/uuid.ts'
 import { connectionNeeds, requestNeeds } from '../clients/client-profile.ts'
 import type { Permissions } from '../security/authorizer.ts'
 import { checkedByHandler, denialCode, topicDenialCode } from './common/access.ts'
-import { type Call, continueAfter, serve } from './common/handler.ts'
+import { type Call, serve } from './common/handler.ts'
 import { withTicket } from './consumers/start-ticket-requests.ts'
-import { identityOf } from './groups/read-positions.ts'
 
 type TopicBody = NonNullable<GroupBody['topics']>[number]
 
@@ -34,7 +33,7 @@ function fetchGroup(
   permissions: Permissions,
   done: (body: GroupBody) => void,
 ): void {
-  const { groups, readPositions } = call.broker
+  const { groups } = call.broker
   const coordinator = groups.of(requested.groupId)
   const unavailable = typeof coordinator === 'number' ? coordinator : coordinator.unavailableCode
   if (typeof coordinator === 'number' || unavailable !== 0) {
@@ -42,44 +41,26 @@ function fetchGroup(
     return
   }
   const { state } = coordinator
-  const { rejoinHelp, startTickets, extensions } = requestNeeds('OffsetFetch', call)
+  const { rejoinHelp } = requestNeeds('OffsetFetch', call)
   const respond = (code: number): void => {
     if (code !== 0) {
       // kafkajs sends no heartbeat while it repeats this request, so no other response could make it leave.
       done(fetchOffsetsError(requested, rejoinHelp ? errorCode.NOT_COORDINATOR : code, call.apiVersion))
       return
     }
-    // Only a tool requests all topics. With tickets, a member gets every start offset in its lookup.
-    const showsBeginnings = requested.topics !== null && !startTickets
-    const body = fetchOffsets(
-      state,
-      requested,
-      requireStable,
-      call.apiVersion,
-      groups.context(),
-      showsBeginnings,
-    )
-    const announcing = readPositions.onOffsetsRequested(
-      requested.groupId,
-      identityOf(call),
-      partitionsOf(body, call),
-      !startTickets && !extensions,
-    )
-    const finish = (): void => done(withTicket(body, state, call, permissions))
-    if (announcing === null) finish()
-    else continueAfter(call, announcing, finish)
+    const shown = shownStarts(requested, requireStable, call)
+    const body = fetchOffsets(state, requested, requireStable, call.apiVersion, groups.context(), shown)
+    done(withTicket(body, state, call, permissions))
   }
   coordinator.whenCommitted(respond)
 }
 
-/** Those without an error. */
-function partitionsOf({ topics = [] }: GroupBody, { broker }: Call<never>): TopicPartition[] {
-  return topics.flatMap(({ name, topicId = ZERO_UUID, partitions = [] }) => {
-    const topic = name || (broker.quorum.image.topics.get(topicId)?.name ?? '')
-    return partitions.flatMap(({ partitionIndex = 0, errorCode: code }) =>
-      code ? [] : { topic, partition: partitionIndex },
-    )
-  })
+/** Only a tool requests all topics. `requireStable` distinguishes a consumer from an admin client, by their defaults. */
+function shownStarts({ topics }: RequestedGroup, requireStable: boolean, call: Call<never>): ShownStarts {
+  const { startTickets, extensions } = requestNeeds('OffsetFetch', call)
+  if (topics === null || startTickets) return 'none'
+  if (extensions) return 'beginnings'
+  return requireStable ? 'after-commit-all' : 'after-commit'
 }
 
 /** A request for all offsets omits the topics that the client may not describe. A named topic gets an error. */

@@ -10,23 +10,26 @@ import { usesStartsTag } from '../../protocol/extensions/groups/group-tags.ts'
 import { syncGroup } from '../../protocol/messages/sync-group.ts'
 import { requestNeeds } from '../clients/client-profile.ts'
 import { replyBody } from '../coordinators/groups/group-coordinators.ts'
+import { clientOf } from '../requests/call.ts'
 import { needsGroup } from './common/access.ts'
 import { errorResponses } from './common/error-responses.ts'
 import { type AccessTo, serve } from './common/handler.ts'
-import { afterStoringStarts } from './groups/assignment-starts.ts'
+import { afterStoringStarts } from './groups/subscription-starts.ts'
 
 const access: AccessTo<typeof syncGroup> = needsGroup('READ', errorResponses.SyncGroup)
 
 export const syncGroupHandler = serve(syncGroup, access, (request, call, permissions) => {
-  const { broker, connection, apiVersion } = call
+  const { broker, apiVersion } = call
   const { groupId, memberId } = request
   const needsRejoinHelp = requestNeeds('SyncGroup', call).rejoinHelp
-  if (needsRejoinHelp) broker.startTickets.onMemberRequest(connection, memberId)
+  if (needsRejoinHelp)
+    broker.groups.memberConnections.onRequest(memberId, call.connection, clientOf(call).principal)
+  broker.groups.memberConnections.onPossibleCommit(memberId)
 
   const onReply = (reply: GroupReply): void => {
     const body = replyBody(reply, 'sync-group')
     const startsAtEnd = usesStartsTag.read(request) > 0
-    const member = { groupId, memberId, startsAtEnd, usesStarts: needsRejoinHelp || startsAtEnd }
+    const member = { groupId, startsAtEnd, usesStarts: needsRejoinHelp || startsAtEnd }
     if (body.errorCode !== 0) call.reply(body)
     else
       afterStoringStarts(member, call, permissions, (isStored) =>

@@ -14,21 +14,19 @@ import {
 import { type ListedGroup, listGroups } from '../../coordination/groups/describe/list-groups.ts'
 import { ownedPartitions } from '../../coordination/groups/holds/enforce.ts'
 import { holdsOf, isPaused } from '../../coordination/groups/holds/holds.ts'
-import { NO_OFFSET } from '../../coordination/groups/start-offsets.ts'
+import { isCommitless, NO_OFFSET } from '../../coordination/groups/start-offsets.ts'
 import type { GroupsState } from '../../coordination/groups/state.ts'
 import type { Pause } from '../../protocol/stored/groups/holds.ts'
 import { limits } from '../../runtime/limits.ts'
 import { runInSlices } from '../../runtime/scheduling/slices.ts'
 import { settleWithin } from '../../runtime/scheduling/waiting.ts'
 import type { GroupCoordinators } from '../coordinators/groups/group-coordinators.ts'
-import type { ReadPositions } from '../coordinators/groups/read-positions.ts'
 import type { SharePersister, StateSummary } from '../coordinators/share/persister.ts'
 import { type Backlog, UNKNOWN_BACKLOG } from './backlog.ts'
 import { type BacklogServices, type Backlogs, fetchBacklogs } from './backlog-requests.ts'
 
 export interface LagServices extends BacklogServices {
   readonly groups: Pick<GroupCoordinators, 'context' | 'owners'>
-  readonly readPositions: Pick<ReadPositions, 'provenOffsetsOf'>
   readonly shares: { readonly persister: Pick<SharePersister, 'readSummary'> }
 }
 
@@ -132,6 +130,20 @@ function judge({ groups, world }: LagServices, backlogs: Backlogs) {
   }
 }
 
+/** No broker knows how far a commitless group has read. It starts at the end, so no record waits for it while it has no member. */
+function withoutPosition(one: PartitionLag): PartitionLag {
+  if (one.lag === null || one.failure !== null) return one
+  const backlog = { ...one.backlog, unreadOffset: one.backlog.endOffset, waitMs: 0n, retentionPercent: 0 }
+  const isOver = one.owner === null || one.progress === 'caught-up'
+  return {
+    ...one,
+    backlog,
+    standstillMs: 0,
+    progress: isOver ? 'caught-up' : 'reading',
+    lag: isOver ? 0 : null,
+  }
+}
+
 /** Whatever a paused group did before, it is not stuck now. */
 function withPauses(
   { state, listed: { groupId } }: Group<Position>,
@@ -168,15 +180,7 @@ export async function collectGroupLag(
         const add = (partitions: Position[]): number => groups.push({ listed, state, partitions })
         if (listed.groupType === 'share')
           shareReads.push(sharePositions(services, state, listed.groupId).then(add))
-        else
-          add(
-            groupPositions(
-              state,
-              listed.groupId,
-              context,
-              services.readPositions.provenOffsetsOf(listed.groupId),
-            ),
-          )
+        else add(groupPositions(state, listed.groupId, context))
         yield
       }
   }
@@ -198,11 +202,12 @@ export async function collectGroupLag(
         listed: { groupId },
       } = group
       const usedMs = lastUsedMs(state, groupId, context.nowMs)
+      const lags = group.partitions.map((position) => lagOf(group, position))
       found.push({
         ...group,
         partitions: withPauses(
           group,
-          group.partitions.map((position) => lagOf(group, position)),
+          isCommitless(state, groupId) ? lags.map(withoutPosition) : lags,
           context.topics,
         ),
         pauses: holdsOf(state, groupId).pauses,

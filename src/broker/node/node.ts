@@ -364,7 +364,7 @@ export class Node {
       groups.follow(image)
       parts.services.gateway.onMetadataChanged(this.#listeners?.connections ?? [])
       parts.services.absentMembers.onMetadataChanged()
-      parts.services.readQueries.follow(parts.services.quorum.image)
+      parts.services.commitlessProofs.follow(parts.services.quorum.image)
       parts.services.transactions.follow(image)
       parts.services.shares.follow(image, delta.topicsDeleted.length > 0)
       parts.services.shareLeaders.follow(image)
@@ -482,7 +482,6 @@ export class Node {
     if (this.#openingStorage !== null) await reportedElsewhere(this.#openingStorage)
     // Opening the quorum blocks for as long as the disk is full, so bound the wait.
     await settleWithin(this.#world.clock, STOP_GRACE_MS, this.#openingQuorum)
-    await this.#parts?.services.readPositions.storeAll()
     await this.#parts?.services.groups.prepareShutdown(STOP_GRACE_MS)
 
     if (this.#hasOtherLiveBroker() && this.#quorum?.failure === null) {
@@ -490,7 +489,6 @@ export class Node {
       await this.#handOver()
       if (wasReady && this.#parts !== null && this.#listeners !== null)
         await sendGatewayClientsAway(this.#parts.services, this.#listeners)
-      await this.#handOverReads()
     }
 
     await this.#resources.close()
@@ -511,16 +509,8 @@ export class Node {
     await this.#lifecycle?.leave(CONTROLLED_SHUTDOWN_MS)
     this.#listeners?.resumeProduce()
     this.#parts?.services.gateway.sendConsumersAway()
-    await this.#handOverReads()
     // Many clients that were just redirected request metadata from this broker.
     await pause(this.#world.clock, SHUTDOWN_LINGER_MS)
-  }
-
-  /** A coordinator queries no fenced broker, and needs the last fetches of the members that rejoin now or later. */
-  async #handOverReads(): Promise<void> {
-    if (this.#parts === null) return
-    const { clientReads, readQueries } = this.#parts.services
-    await Promise.all(clientReads.handOver().map((client) => readQueries.send(client)))
   }
 
   /** The broker may never return to send its spool file. A shutdown does not create the topic, though. */

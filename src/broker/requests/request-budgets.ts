@@ -47,7 +47,7 @@ const BUDGETS: Readonly<Record<string, DecodeBudget>> = {
   SyncGroup: everyPartition,
   AbsentMembers: everyPartition,
   StartTicket: everyPartition,
-  ReadPositions: everyPartition,
+  FindReaders: everyPartition,
   ReportPositions: everyPartition,
   ForwardRequest: everyPartition,
   LeaveGroup: everyId,

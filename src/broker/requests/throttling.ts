@@ -6,8 +6,8 @@
 import { forwardRequest } from '../../protocol/extensions/forward-request.ts'
 import { readForwardedClient, type Tagged } from '../../protocol/extensions/forwarding-tags.ts'
 import { absentMembers } from '../../protocol/extensions/groups/absent-members.ts'
+import { findReaders } from '../../protocol/extensions/groups/commitless-reads.ts'
 import { readBacklog } from '../../protocol/extensions/groups/group-lag.ts'
-import { readPositions } from '../../protocol/extensions/groups/read-positions.ts'
 import { startTicket } from '../../protocol/extensions/groups/start-ticket.ts'
 import { readReplica } from '../../protocol/extensions/read-replica.ts'
 import { replicaPush } from '../../protocol/extensions/replica-push.ts'
@@ -54,7 +54,7 @@ function claimsToBeBroker({ api, apiVersion, request }: RequestContext): boolean
     case readBacklog.key:
     case readReplica.key:
     case absentMembers.key:
-    case readPositions.key:
+    case findReaders.key:
     case startTicket.key:
     case replicaPush.key:
       return true

@@ -47,7 +47,7 @@ export class Committer {
     return this.#identity
   }
 
-  /** A member that starts at the end and does not commit by itself continues where it has read. */
+  /** A member that starts at the end and does not commit by itself shows its coordinator that it reads on. */
   get reportsPositions(): boolean {
     const { autoCommit, offsetReset, topics, keepsStarts } = this.#context.config
     return !autoCommit && offsetReset === 'latest' && topics !== undefined && !keepsStarts

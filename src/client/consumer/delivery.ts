@@ -169,6 +169,7 @@ export class Delivery {
       wanted -= records.length
       this.#held.push(state)
       state.deliveredTopicId = state.topicId
+      state.firstRecordOffset ??= records[0]?.offset ?? null
       const { topic, partition, highWatermark, lastStableOffset } = state
       const next = { nextOffset: state.deliveredOffset, leaderEpoch: state.deliveredEpoch }
       batches.push({

@@ -127,6 +127,7 @@ export class PartitionReader {
     state.deliveredOffset = next.offset
     state.deliveredEpoch = next.leaderEpoch
     state.deliveredTopicId = state.topicId
+    state.firstRecordOffset ??= records[0]?.offset ?? null
     return { fromOffset, nextOffset: next.offset, records, summaries }
   }
 

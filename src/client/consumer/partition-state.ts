@@ -42,6 +42,8 @@ export class PartitionState implements TopicPartition {
   /** Plain fields, because they change with every record. */
   deliveredOffset = -1
   deliveredEpoch = -1
+  /** Of the first record that the application has got. */
+  firstRecordOffset: number | null = null
   finishedOffset = -1
   finishedEpoch = -1
   /** The last offset that this consumer read from the coordinator or committed automatically. */

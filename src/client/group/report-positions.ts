@@ -1,6 +1,6 @@
-/** Lets a Sluice coordinator move the group's start offsets to where a member that does not commit has read. */
+/** Shows a Sluice coordinator that a member reads on without commits, so that its group no longer returns to its start offsets. */
 import { bestEffort } from '../../common/errors.ts'
-import { reportPositions as api } from '../../protocol/extensions/groups/read-positions.ts'
+import { reportPositions as api } from '../../protocol/extensions/groups/commitless-reads.ts'
 import type { Cluster } from '../cluster.ts'
 import type { GroupMetadata } from '../types.ts'
 import { coordinatorError } from './coordinator-link.ts'
@@ -10,6 +10,7 @@ const TIMEOUT_MS = 1_000
 interface ReadPartition {
   readonly topicId: string | null
   readonly partition: number
+  readonly firstRecordOffset: number | null
   readonly finishedOffset: number
   readonly committedOffset: number
 }
@@ -20,10 +21,15 @@ export async function reportPositions(
   { groupId, memberId }: GroupMetadata,
   partitions: readonly ReadPartition[],
 ): Promise<void> {
-  const positions = partitions.flatMap(({ topicId, partition, finishedOffset, committedOffset }) =>
-    topicId === null || finishedOffset < 0 || committedOffset >= 0
-      ? []
-      : { topicId, partition, offset: BigInt(finishedOffset) },
+  // An application that commits each record passes markers without a commit too, so only a finished record counts.
+  const positions = partitions.flatMap(
+    ({ topicId, partition, firstRecordOffset, finishedOffset, committedOffset }) =>
+      topicId === null ||
+      firstRecordOffset === null ||
+      finishedOffset <= firstRecordOffset ||
+      committedOffset >= 0
+        ? []
+        : { topicId, partition, offset: BigInt(finishedOffset) },
   )
   if (positions.length === 0 || memberId === '') return
 

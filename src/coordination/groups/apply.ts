@@ -7,6 +7,7 @@
  */
 
 import {
+  commitlessTag,
   partitionCountTag,
   skippedFromTag,
   startOffsetTag,
@@ -142,6 +143,7 @@ function committedOf(value: StoredOffset, logOffset: bigint): CommittedOffset {
     partitionCount: partitionCountTag.read(value),
     startOffset,
     startPolicy: START_POLICIES[startPolicyTag.read(value)] ?? 'unknown',
+    isCommitless: commitlessTag.read(value) > 0,
     skippedFrom: skippedFromTag.read(value),
     reachedMs: Number(value.commitTimestamp),
     logOffset,

@@ -8,7 +8,7 @@ import { decideJoinGroup } from './decide/join-group.ts'
 import { decideLeaveGroup } from './decide/leave-group.ts'
 import { decideOffsetCommit, decideTxnOffsetCommit } from './decide/offset-commit.ts'
 import { decideOffsetDelete } from './decide/offset-delete.ts'
-import { decideStartsFound, decideStartsUpdated } from './decide/starts.ts'
+import { decideCommitlessRead, decideEndLookedUp, decideStartsFound } from './decide/starts.ts'
 import { decideSyncGroup } from './decide/sync-group.ts'
 import {
   decideInitialDelayEnded,
@@ -88,8 +88,10 @@ export function decide(state: GroupsState, command: GroupCommand, context: Group
       return decideEvictGroups(state, command.groupIds, context)
     case 'starts-found':
       return decideStartsFound(state, command, context)
-    case 'starts-updated':
-      return decideStartsUpdated(state, command, context)
+    case 'end-looked-up':
+      return decideEndLookedUp(state, command, context)
+    case 'commitless-read':
+      return decideCommitlessRead(state, command, context)
     case 'topics-deleted':
       return decideTopicsDeleted(state, command.topics, context)
   }

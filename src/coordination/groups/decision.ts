@@ -6,6 +6,7 @@
  * complete any parked request. When a timer expires, the host passes the timer's command to `decide`.
  */
 
+import type { TopicPartition } from '../../common/partitions.ts'
 import type {
   HoldResponse,
   MoveGroupRequest,
@@ -180,30 +181,26 @@ export interface PartitionBounds {
   readonly endOffset: bigint
 }
 
-/** The present bounds of assigned partitions in which the group has no position. */
+/** The present bounds of subscribed partitions in which the group has no position. */
 export interface StartsFoundEvent {
   readonly type: 'starts-found'
   readonly groupId: string
   readonly starts: readonly PartitionBounds[]
-  /** The member has declared that it starts at the end. */
-  readonly startsAtEnd?: boolean
+  /** `end` if the member has declared that it starts there. With `any`, the starts are the partitions' beginnings. */
+  readonly policy?: StartPolicy
 }
 
-export interface StartUpdate {
-  readonly topic: string
-  readonly topicId: string
-  readonly partition: number
-  /** How far the group has read. A start offset never moves back, so -1 keeps it. */
-  readonly offset: bigint
-  /** Undefined keeps the stored one. */
-  readonly policy?: StartPolicy | undefined
-}
-
-/** What the members' requests have shown of partitions in which the group has no commit. */
-export interface StartsUpdatedEvent {
-  readonly type: 'starts-updated'
+/** A member's lookup has shown that it starts at the end of these partitions. */
+export interface EndLookedUpEvent {
+  readonly type: 'end-looked-up'
   readonly groupId: string
-  readonly updates: readonly StartUpdate[]
+  readonly partitions: readonly TopicPartition[]
+}
+
+/** A member is proven to have read on in this partition without a commit. */
+export interface CommitlessReadEvent extends TopicPartition {
+  readonly type: 'commitless-read'
+  readonly groupId: string
 }
 
 /** Commands from timers and metadata updates. */
@@ -233,7 +230,8 @@ export type GroupEvent =
   | { readonly type: 'evict-groups'; readonly groupIds: readonly string[] }
   | { readonly type: 'topics-deleted'; readonly topics: readonly string[] }
   | StartsFoundEvent
-  | StartsUpdatedEvent
+  | EndLookedUpEvent
+  | CommitlessReadEvent
   /** The parts of a `ShareStateChange` that succeeded. */
   | {
       readonly type: 'share-state-changed'

@@ -2,21 +2,27 @@
  * Where a group goes on in a partition: at its commit, or else at its start offset.
  *
  * A consumer that starts at the end looks that end up again after each rebalance and restart, and would skip what has arrived
- * in between. So the coordinator stores where it began, and then how far it has read, in an offset record that has no committed
- * offset. A start offset is never a commit: it only replaces the end in such a lookup, so a consumer that starts at the beginning ignores it.
+ * in between. So the coordinator stores the end when a member first subscribes, in an offset record that has no committed offset.
+ * That start offset never moves, and it is no commit: it only replaces the end in such a lookup, so a consumer that starts at the
+ * beginning ignores it.
+ *
+ * A live feed never commits, and would get everything since its start again. So once a group is proven to read on without commits,
+ * it is *commitless*, and gets the true end as on Kafka. Its first commit ends that.
  *
  * Every offset record also has the topic's partition count from when the group began to read it. A partition beyond that count
  * has no records from before the group's time, so the group starts at its beginning.
  */
 import type { TopicPartition } from '../../common/partitions.ts'
 import {
+  commitlessTag,
   partitionCountTag,
   skippedFromTag,
   startOffsetTag,
   startPolicyTag,
 } from '../../protocol/extensions/groups/group-tags.ts'
-import { usesConsumerProtocolType } from './classic-group.ts'
+import { subscribedTopicsOfMember, usesConsumerProtocolType } from './classic-group.ts'
 import { assignedPartitions } from './consumer/classic-protocol.ts'
+import { subscribedTopicsOf } from './consumer/consumer-group.ts'
 import { eachPartition } from './consumer/partitions.ts'
 import type { GroupsContext, TopicLookup } from './decision.ts'
 import { holdsOf, isMoved, isPaused } from './holds/holds.ts'
@@ -107,13 +113,16 @@ export function positionsOf(
 ): (id: TopicPartition) => Position {
   const hasStarts = config.hasStartOffsets(groupId)
   const firstCountOf = partitionCounts(state, groupId, topics)
+  let isGroupCommitless: boolean | undefined
   return (id) => {
     const stored = findOffsetRecord(state, groupId, id, topics)
     if (stored !== undefined && stored.offset >= 0n) return { kind: 'committed', offset: stored.offset }
     if (!hasStarts || !topics.hasPartition(id.topic, id.partition)) return UNKNOWN
-    if (stored === undefined) return id.partition >= firstCountOf(id.topic) ? IN_ADDED_PARTITION : UNKNOWN
+    if (stored?.offset === EARLIEST) return { kind: 'beginning' }
 
-    if (stored.offset === EARLIEST) return { kind: 'beginning' }
+    isGroupCommitless ??= isCommitless(state, groupId)
+    if (isGroupCommitless) return UNKNOWN
+    if (stored === undefined) return id.partition >= firstCountOf(id.topic) ? IN_ADDED_PARTITION : UNKNOWN
     return stored.startOffset < 0n
       ? UNKNOWN
       : { kind: 'start', offset: stored.startOffset, policy: stored.startPolicy }
@@ -126,10 +135,27 @@ export function offsetInPlaceOfEnd(position: Position): bigint {
   return position.kind === 'beginning' ? EARLIEST : position.offset
 }
 
-export function hasCommits(state: GroupsState, groupId: string): boolean {
+function someRecord(
+  state: GroupsState,
+  groupId: string,
+  test: (stored: CommittedOffset) => boolean,
+): boolean {
   for (const offsets of state.offsets.get(groupId)?.values() ?? [])
-    for (const { offset } of offsets.values()) if (offset >= 0n) return true
-  return hasPendingOffsets(state, groupId)
+    for (const stored of offsets.values()) if (test(stored)) return true
+  return false
+}
+
+export function hasCommits(state: GroupsState, groupId: string): boolean {
+  return someRecord(state, groupId, ({ offset }) => offset >= 0n) || hasPendingOffsets(state, groupId)
+}
+
+export function isCommitless(state: GroupsState, groupId: string): boolean {
+  return !hasCommits(state, groupId) && someRecord(state, groupId, (stored) => stored.isCommitless)
+}
+
+/** Whether the group would return to its start offsets in every partition. */
+export function keepsStart(state: GroupsState, groupId: string, { config }: StartContext): boolean {
+  return config.hasStartOffsets(groupId) && !hasCommits(state, groupId) && !isCommitless(state, groupId)
 }
 
 /** Adds the tagged fields that outlast a commit: the partition count, and a skip that the members may not know or have not advanced from. */
@@ -182,6 +208,50 @@ export function assignmentOf(
     })
 }
 
+/** Every partition of the topics to which any member subscribes. A kafkajs leader assigns only its own topics. */
+export function subscribedPartitions(
+  state: GroupsState,
+  groupId: string,
+  topics: TopicLookup,
+): TopicPartition[] {
+  const classic = state.groups.get(groupId)
+  const consumer = state.consumerGroups.get(groupId)
+  const members =
+    classic !== undefined && usesConsumerProtocolType(classic) ? [...classic.members.values()] : []
+  const subscribed = consumer
+    ? subscribedTopicsOf(consumer)
+    : new Set(members.flatMap(subscribedTopicsOfMember))
+  return [...subscribed].flatMap((topic) =>
+    Array.from({ length: topics.partitionCount(topic) }, (_, partition) => ({ topic, partition })),
+  )
+}
+
+/** The members with this client id and host that may be fetching the partition, one of each group. */
+export function* ownersAmong(
+  state: GroupsState,
+  client: { readonly clientId: string; readonly clientHost: string },
+  { topic, partition }: TopicPartition,
+  topics: TopicLookup,
+): Generator<{ readonly groupId: string; readonly memberId: string }> {
+  const isClient = ({ clientId, clientHost }: typeof client): boolean =>
+    clientId === client.clientId && clientHost === client.clientHost
+  for (const [groupId, group] of state.groups) {
+    const members = usesConsumerProtocolType(group) ? (group.stored?.members ?? []) : []
+    const owner = members.find(
+      (one) => isClient(one) && assignedPartitions(one.assignment).get(topic)?.has(partition),
+    )
+    if (owner !== undefined) yield { groupId, memberId: owner.memberId }
+  }
+
+  const topicId = topics.idOf(topic) ?? ''
+  for (const [groupId, group] of state.consumerGroups) {
+    const owner = [...group.members.values()].find(
+      (one) => isClient(one) && [one.assigned, one.revoking].some((set) => set.get(topicId)?.has(partition)),
+    )
+    if (owner !== undefined) yield { groupId, memberId: owner.id }
+  }
+}
+
 /** Those of `partitions` with neither a committed nor a start offset. */
 export function withoutStart<Partition extends TopicPartition>(
   state: GroupsState,
@@ -209,7 +279,7 @@ export function firstOfNewTopics(
 }
 
 type TaggedFields = Pick<CommittedOffset, 'partitionCount'> &
-  Partial<Pick<CommittedOffset, 'startOffset' | 'startPolicy' | 'skippedFrom'>>
+  Partial<Pick<CommittedOffset, 'startOffset' | 'startPolicy' | 'isCommitless' | 'skippedFrom'>>
 
 /** An offset record that the coordinator writes itself. */
 export function positionRecord(
@@ -237,6 +307,7 @@ export function offsetTags(fields: TaggedFields): OffsetRecord['value']['_unknow
     partitionCountTag.write(Math.max(1, partitionCount)),
     startOffsetTag.write(startOffset),
     startPolicyTag.write(START_POLICIES.indexOf(startPolicy)),
+    commitlessTag.write(Number(fields.isCommitless ?? false)),
     skippedFromTag.write(skippedFrom),
   ].flatMap((tagged) => tagged._unknownTaggedFields ?? [])
 }

@@ -38,6 +38,8 @@ export interface CommittedOffset {
   /** Where the group goes on without a commit. If it is set, `offset` is -1. */
   readonly startOffset: bigint
   readonly startPolicy: StartPolicy
+  /** A member has read on here without a commit. That holds for the whole group, while it has no commit in any partition. */
+  readonly isCommitless: boolean
   /** -1 unless an operator has moved the group forward to here. For a skip it is the first skipped offset, and otherwise `offset`. */
   readonly skippedFrom: bigint
   /** When the group reached this offset. Most clients commit an unchanged offset again. */

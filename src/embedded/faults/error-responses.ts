@@ -6,9 +6,9 @@ import { errorResponses } from '../../broker/handlers/common/error-responses.ts'
 import { startTicketError } from '../../broker/handlers/consumers/start-ticket-requests.ts'
 import { describeHealthError } from '../../broker/handlers/describe-health.ts'
 import { explainError } from '../../broker/handlers/explain.ts'
+import { findReadersError, reportPositionsError } from '../../broker/handlers/groups/commitless-reads.ts'
 import { holdError } from '../../broker/handlers/groups/holds.ts'
 import { describeLagError, readBacklogError } from '../../broker/handlers/groups/lag.ts'
-import { readPositionsError, reportPositionsError } from '../../broker/handlers/groups/read-positions.ts'
 import { readReplicaError } from '../../broker/handlers/read-replica.ts'
 import { replicaPushError } from '../../broker/handlers/replica-push.ts'
 import { forwardRequestError } from '../../broker/handlers/routing/node-requests.ts'
@@ -25,9 +25,9 @@ import { describeLogins } from '../../protocol/extensions/describe-logins.ts'
 import { explain } from '../../protocol/extensions/explain.ts'
 import { forwardRequest } from '../../protocol/extensions/forward-request.ts'
 import { absentMembers } from '../../protocol/extensions/groups/absent-members.ts'
+import { findReaders, reportPositions } from '../../protocol/extensions/groups/commitless-reads.ts'
 import { isolateRecord, moveGroup, pauseGroup } from '../../protocol/extensions/groups/group-holds.ts'
 import { describeLag, readBacklog } from '../../protocol/extensions/groups/group-lag.ts'
-import { readPositions, reportPositions } from '../../protocol/extensions/groups/read-positions.ts'
 import { startTicket } from '../../protocol/extensions/groups/start-ticket.ts'
 import { readReplica } from '../../protocol/extensions/read-replica.ts'
 import { replicaPush } from '../../protocol/extensions/replica-push.ts'
@@ -182,7 +182,7 @@ export const errorResponders = {
   Explain: responder(explain, explainError),
   DescribeLag: responder(describeLag, describeLagError),
   ReadBacklog: responder(readBacklog, readBacklogError),
-  ReadPositions: responder(readPositions, readPositionsError),
+  FindReaders: responder(findReaders, findReadersError),
   ReportPositions: responder(reportPositions, reportPositionsError),
   MoveGroup: responder(moveGroup, holdError),
   PauseGroup: responder(pauseGroup, holdError),

@@ -154,7 +154,7 @@ export class Dispatcher implements BatchHost {
     if (this.context.config.autoCommit) await this.#guard(this.committer.commitResolved())
   }
 
-  /** Lets the group continue here in the partitions that start at their end, if the application does not commit. */
+  /** Shows the coordinator that the application reads on without commits, in the partitions that start at their end. */
   async reportPositions(): Promise<void> {
     const { config, topics } = this.context
     const fromEnd = this.states.filter(({ topic }) => !topics.get(topic))

@@ -16,9 +16,9 @@ import { describeLogins } from './describe-logins.ts'
 import { explain } from './explain.ts'
 import { forwardRequest } from './forward-request.ts'
 import { absentMembers } from './groups/absent-members.ts'
+import { findReaders, reportPositions } from './groups/commitless-reads.ts'
 import { isolateRecord, moveGroup, pauseGroup } from './groups/group-holds.ts'
 import { describeLag, readBacklog } from './groups/group-lag.ts'
-import { readPositions, reportPositions } from './groups/read-positions.ts'
 import { startTicket } from './groups/start-ticket.ts'
 import { readReplica } from './read-replica.ts'
 import { replicaPush } from './replica-push.ts'
@@ -54,7 +54,7 @@ export const extensionApis = [
   describeLogins,
   describeLag,
   readBacklog,
-  readPositions,
+  findReaders,
   reportPositions,
   reportWork,
   moveGroup,

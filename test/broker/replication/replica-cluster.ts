@@ -143,7 +143,6 @@ export class ReplicaNode {
       partitions: this.registry,
       fetchSessions: new FetchSessions(random, () => 100),
       refetches: new Refetches(clock),
-      clientReads: { onDelivered() {} },
       suspectedLeaders,
       traffic: new TopicTraffic(this.metrics, image),
       clusterClock: { nearestWallMs: () => clock.wallMs() },

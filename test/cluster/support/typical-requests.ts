@@ -15,9 +15,9 @@ import { describeLogins } from '../../../src/protocol/extensions/describe-logins
 import { explain } from '../../../src/protocol/extensions/explain.ts'
 import { forwardRequest } from '../../../src/protocol/extensions/forward-request.ts'
 import { absentMembers } from '../../../src/protocol/extensions/groups/absent-members.ts'
+import { findReaders, reportPositions } from '../../../src/protocol/extensions/groups/commitless-reads.ts'
 import { isolateRecord, moveGroup, pauseGroup } from '../../../src/protocol/extensions/groups/group-holds.ts'
 import { describeLag, readBacklog } from '../../../src/protocol/extensions/groups/group-lag.ts'
-import { readPositions, reportPositions } from '../../../src/protocol/extensions/groups/read-positions.ts'
 import { startTicket } from '../../../src/protocol/extensions/groups/start-ticket.ts'
 import { readReplica } from '../../../src/protocol/extensions/read-replica.ts'
 import { replicaPush } from '../../../src/protocol/extensions/replica-push.ts'
@@ -240,7 +240,7 @@ const adminRequests: readonly TypicalRequest[] = [
   typical(checkNode, () => ({})),
   typical(describeLag, () => ({ groupId: null })),
   typical(readBacklog, (_version, { topic }) => ({ positions: [{ topic, partition: 0, offset: 0n }] })),
-  typical(readPositions, () => ({ clients: [] })),
+  typical(findReaders, () => ({ clients: [] })),
   typical(reportPositions, () => ({ groupId: 'g', memberId: 'm', positions: [] })),
   typical(pauseGroup, () => ({ groupId: 'g', topics: [], isPaused: false, durationMs: -1n })),
   typical(isolateRecord, (_version, { topic }) => ({ groupId: 'g', topic, partition: 0 })),

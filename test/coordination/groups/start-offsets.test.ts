@@ -6,10 +6,10 @@ import { applyRecord, applyTransactionEnd } from '../../../src/coordination/grou
 import { decideExpireOffsets } from '../../../src/coordination/groups/decide/expire-offsets.ts'
 import { fetchOffsets } from '../../../src/coordination/groups/describe/offset-fetch.ts'
 import {
-  assignmentOf,
   offsetInPlaceOfEnd,
   positionRecord,
   positionsOf,
+  subscribedPartitions,
   withoutStart,
 } from '../../../src/coordination/groups/start-offsets.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
@@ -35,8 +35,8 @@ class Reader extends KafkajsGroup {
   }
 
   get missing(): number[] {
-    const assigned = assignmentOf(this.state, 'g', null, this.context.topics)
-    return withoutStart(this.state, 'g', assigned, this.context).map(({ partition }) => partition)
+    const subscribed = subscribedPartitions(this.state, 'g', this.context.topics)
+    return withoutStart(this.state, 'g', subscribed, this.context).map(({ partition }) => partition)
   }
 
   /** `bounds` has each partition's log start offset and end. */
@@ -67,15 +67,13 @@ class Reader extends KafkajsGroup {
     return this
   }
 
-  read(offsets: Record<number, number>, policy?: string, topicId = this.context.topics.idOf('t')): this {
-    const updates = Object.entries(offsets).map(([index, offset]) => ({
-      topic: 't',
-      topicId,
-      partition: Number(index),
-      offset: BigInt(offset),
-      policy,
-    }))
-    this.execute({ type: 'starts-updated', groupId: 'g', updates })
+  lookUpEnd(partition: number): this {
+    this.execute({ type: 'end-looked-up', groupId: 'g', partitions: [{ topic: 't', partition }] })
+    return this
+  }
+
+  readOn(partition: number): this {
+    this.execute({ type: 'commitless-read', groupId: 'g', topic: 't', partition })
     return this
   }
 
@@ -84,9 +82,9 @@ class Reader extends KafkajsGroup {
   }
 
   /** The committed offsets that a client gets. */
-  fetched(showsBeginnings = false): string {
+  fetched(shown = 'none'): string {
     const topics = [{ name: 't', topicId: '', partitionIndexes: [0, 1, 2, 3] }]
-    const body = fetchOffsets(this.state, { groupId: 'g', topics }, false, 5, this.context, showsBeginnings)
+    const body = fetchOffsets(this.state, { groupId: 'g', topics }, false, 5, this.context, shown)
     return body.topics[0].partitions.map(({ committedOffset }) => committedOffset).join(' ')
   }
 
@@ -106,10 +104,10 @@ class Reader extends KafkajsGroup {
 const started = () => new Reader().find({ 0: [0, 5], 1: [3, 3], 2: [2, 9] })
 
 describe('a start offset', () => {
-  it('is the end at the first assignment, and never a commit', () => {
+  it('is the end at the first subscription, and never a commit', () => {
     expect(new Reader().missing).toEqual([0, 1, 2])
     expect(started()).toMatchObject({ positions: '(5) (3) (9)', missing: [] })
-    expect(started().read({ 0: 7 }, 'end').fetched(true)).toBe('-1 -1 -1 -1')
+    expect(started().lookUpEnd(0).fetched('beginnings')).toBe('-1 -1 -1 -1')
   })
 
   it('outlasts a later lookup and a move of the coordinator, until the group commits', () => {
@@ -118,34 +116,36 @@ describe('a start offset', () => {
     expect(group.commit({ 2: 12 }).positions).toBe('(5) (3) 12')
   })
 
-  it('follows the members forward only, and not past a commit, a reset or an open transaction', () => {
-    expect(started().read({ 0: 8, 1: 2, 2: -1 }).positions).toBe('(8) (3) (9)')
-    const moved = started().commit({ 0: 6, 1: -2 }).commit({ 2: 10 }, 'txn-offset-commit')
-    expect(moved.read({ 0: 20, 1: 20, 2: 20 }).positions).toBe('6 (-2) (9)')
-    expect(started().read({ 0: 8 }, undefined, idOf('earlier')).positions).toBe('(5) (3) (9)')
-  })
-
-  it("keeps the members' reset policy until they show another", () => {
-    const group = started()
-    const policies = [
-      group.policyOf(0),
-      group.read({ 0: -1 }, 'end').policyOf(0),
-      group.read({ 0: 8 }).policyOf(0),
-    ]
+  it('gives way to the true end in every partition once the group reads on, until its first commit', () => {
+    const group = started().grow(4).readOn(0)
     group.reload()
-    expect([...policies, group.policyOf(0), group.read({ 0: -1 }, 'unknown').policyOf(0)]).toEqual([
-      'unknown',
-      'end',
-      'end',
-      'end',
-      'unknown',
-    ])
+    expect(group.positions).toBe('(-1) (-1) (-1) (-1)')
+    expect(group.commit({ 1: 4 }).positions).toBe('(5) 4 (9) [0]')
   })
 
-  it('is written only when it changes', () => {
-    const group = started().read({ 0: 8 }, 'end')
+  it('stays if the group reads on after a commit, or in an open transaction', () => {
+    const aborted = started().commit({ 2: 10 }, 'txn-offset-commit').readOn(0)
+    aborted.state = applyTransactionEnd(aborted.state, 9n, false)
+    const reset = started().commit({ 2: 10 }).readOn(0).commit({ 2: -1 })
+    expect([aborted.positions, reset.positions]).toEqual(['(5) (3) (9)', '(5) (3) (-1)'])
+  })
+
+  it("records the members' reset policy once", () => {
+    const group = started().lookUpEnd(0)
+    group.reload()
     const before = group.state
-    expect(group.read({ 0: 8, 1: 3 }).read({ 0: 7 }, 'end').state.offsets).toBe(before.offsets)
+    expect([group.policyOf(0), group.policyOf(1)]).toEqual(['end', 'unknown'])
+    expect(group.lookUpEnd(0).state.offsets).toBe(before.offsets)
+  })
+
+  it('is a commit for a consumer of another client, if the group has commits and starts at the end', () => {
+    const group = started().lookUpEnd(0)
+    expect(group.fetched('after-commit-all')).toBe('-1 -1 -1 -1')
+    group.commit({ 2: 12 })
+    expect([group.fetched('after-commit'), group.fetched('after-commit-all')]).toEqual([
+      '-1 -1 12 -1',
+      '5 -1 12 -1',
+    ])
   })
 
   it('is no commit either if 0.7.0 has stored it as one', () => {
@@ -153,7 +153,7 @@ describe('a start offset', () => {
     const stored = { offset: 5n, startOffset: 5n, topicId: idOf('t'), partitionCount: 3 }
     const record = positionRecord('g', { topic: 't', partition: 0 }, stored, 0)
     group.state = applyRecord(group.state, record, { offset: 99n, producerId: -1n })
-    expect([group.positions, group.fetched(true)]).toEqual(['(5) (-1) (-1)', '-1 -1 -1 -1'])
+    expect([group.positions, group.fetched('beginnings')]).toEqual(['(5) (-1) (-1)', '-1 -1 -1 -1'])
   })
 
   it('ends with a reset: the next assignment finds the end again, and the beginning needs no lookup', () => {
@@ -177,12 +177,8 @@ describe('a start offset', () => {
     expect(deleted.find({ 0: [0, 5] }).state.offsets.size).toBe(0)
   })
 
-  it('is needed only in assigned partitions that exist', () => {
-    const group = new Reader({ a: [1, 7], b: [2] })
-    expect(group.missing).toEqual([1, 2])
-    expect(assignmentOf(group.state, 'g', group.idOf('b'), group.context.topics)).toEqual([
-      { topic: 't', partition: 2 },
-    ])
+  it('is needed in every partition of the subscribed topics, whatever is assigned', () => {
+    expect(new Reader({ a: [1, 7], b: [] }).missing).toEqual([0, 1, 2])
   })
 
   it('is neither stored nor used with the group config off, but commits are', () => {
@@ -233,12 +229,14 @@ describe('an added partition', () => {
     expect(new Reader().grow(4).find({ 0: [0, 5] }).positions).toBe('(5) (-1) (-1) [0]')
   })
 
-  it('shows its beginning as a commit only to a consumer, and only until it has been read', () => {
+  it('shows its beginning as a commit only to a consumer that cannot return there for ever', () => {
     const group = started().grow(4)
-    expect([group.fetched(), group.fetched(true)]).toEqual(['-1 -1 -1 -1', '-1 -1 -1 0'])
-    expect(group.read({ 3: 0 }).fetched(true)).toBe('-1 -1 -1 0')
-    expect(group.read({ 3: 2 })).toMatchObject({ positions: '(5) (3) (9) (2)' })
-    expect(group.fetched(true)).toBe('-1 -1 -1 -1')
+    const shown = () => ['none', 'beginnings', 'after-commit'].map((one) => group.fetched(one).split(' ')[3])
+    expect(shown()).toEqual(['-1', '0', '-1'])
+    group.readOn(0)
+    expect(shown()).toEqual(['-1', '-1', '-1'])
+    group.commit({ 0: 6 })
+    expect(shown()).toEqual(['-1', '0', '0'])
   })
 
   it('is an ordinary one for a group that begins later', () => {
@@ -285,11 +283,15 @@ describe('a recreated topic', () => {
   it.each([true, false])('starts at its beginning (deletion noticed: %s)', (isNoticed) => {
     const group = committed().recreate(2, { isNoticed })
     group.reload()
-    expect([group.positions, group.fetched(), group.fetched(true)]).toEqual([
+    expect([group.positions, group.fetched(), group.fetched('beginnings')]).toEqual([
       '[0] [0]',
       '-1 -1 -1 -1',
       '0 0 -1 -1',
     ])
+  })
+
+  it('leaves a group without commits at the true end', () => {
+    expect(started().readOn(1).recreate(2).positions).toBe('(-1) (-1)')
   })
 
   it('makes the members rejoin, and ignores their commits until then', () => {

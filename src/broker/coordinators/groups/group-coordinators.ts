@@ -23,6 +23,7 @@ import { CommitWaits } from './commit-waits.ts'
 import { type GroupTypes, groupStateMachine } from './group-state-machine.ts'
 import { cachedGroupsContext, type GroupServices, type ServerSideType } from './groups-context.ts'
 import { InternalTopicCreations } from './internal-topic-creations.ts'
+import { MemberConnections } from './member-connections.ts'
 import { OwnerHistory } from './owner-history.ts'
 import type { BoundsLookup } from './partition-bounds.ts'
 import { TopicPatterns } from './topic-patterns.ts'
@@ -42,6 +43,7 @@ export class GroupCoordinators extends CoordinatorRegistry<GroupTypes> {
   readonly owners = new OwnerHistory()
   readonly internalTopics = new InternalTopicCreations(() => this.#services().world.clock)
   readonly commitWaits = new CommitWaits(() => this.#services().world.clock)
+  readonly memberConnections = new MemberConnections(() => this.#services().world.clock)
   /** The lookups in flight for start offsets, by group and partitions. */
   readonly boundsLookups = new Map<string, Promise<BoundsLookup>>()
   readonly #services: () => Services

@@ -10,7 +10,7 @@ import type { ReusedConnections } from '../../peers/reused-connections.ts'
 
 /** It covers an election. */
 export const BOUNDS_WAIT_MS_MAX = 3_000
-export const BOUNDS_TIMEOUT_MS = 1_000
+export const BOUNDS_TIMEOUT_MS = BOUNDS_WAIT_MS_MAX / 3
 const BOUNDS_RETRY_MS = 100
 
 const LATEST = -1n

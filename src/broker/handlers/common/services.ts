@@ -17,13 +17,11 @@ import type { ClusterHealth } from '../../controller/cluster-health.ts'
 import type { Controller } from '../../controller/controller.ts'
 import type { AbsentMembers } from '../../coordinators/groups/absent-members.ts'
 import type { GroupCoordinators } from '../../coordinators/groups/group-coordinators.ts'
-import type { ReadPositions } from '../../coordinators/groups/read-positions.ts'
-import type { ReadQueries } from '../../coordinators/groups/read-queries.ts'
 import type { ShareCoordinators } from '../../coordinators/share/share-coordinators.ts'
 import type { TransactionCoordinators } from '../../coordinators/transactions/transaction-coordinators.ts'
 import type { FetchSessions } from '../../fetch/fetch-sessions.ts'
+import type { LogStartResets } from '../../fetch/log-start-resets.ts'
 import type { MissedRecords } from '../../fetch/missed-records.ts'
-import type { ClientReads } from '../../fetch/reads/client-reads.ts'
 import type { Refetches } from '../../fetch/refetches.ts'
 import type { Gateway } from '../../forwarding/gateway.ts'
 import type { LateCopies } from '../../forwarding/late-copies.ts'
@@ -49,6 +47,7 @@ import type { BrokerTls } from '../../security/tls/broker-tls.ts'
 import type { ShareLeaders } from '../../share/share-leaders.ts'
 import type { ShareSessions } from '../../share/share-sessions.ts'
 import type { UsageMetering } from '../../usage/usage-metering.ts'
+import type { CommitlessProofs } from '../consumers/commitless-proofs.ts'
 import type { StartTickets } from '../consumers/start-tickets.ts'
 import type { LoopbackHint } from './loopback-hint.ts'
 
@@ -83,9 +82,8 @@ export interface BrokerServices {
   readonly absentMembers: AbsentMembers
   readonly work: WorkReporter
   readonly boundsConnections: ReusedConnections
-  readonly clientReads: ClientReads
-  readonly readQueries: ReadQueries
-  readonly readPositions: ReadPositions
+  readonly commitlessProofs: CommitlessProofs
+  readonly logStartResets: LogStartResets
   readonly startTickets: StartTickets
   readonly transactions: TransactionCoordinators
   readonly shares: ShareCoordinators

@@ -450,7 +450,7 @@ export class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatc
     // A marker causes no commit. If no record follows it, the group's offset would stay behind and show a lag.
     if (this.#needs.skipMarkers && part.logStartOffset !== part.highWatermark)
       return skipToLogStart(part, broker.world.clock.wallMs())
-    broker.clientReads.onMissed(connection, part)
+    broker.logStartResets.onMissed(connection, topic, part)
     return emptyPart(part.target, part.errorCode)
   }
 
@@ -465,7 +465,6 @@ export class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatc
       if (sizeBytes > 0) {
         readBytes.set(topic, (readBytes.get(topic) ?? 0) + sizeBytes)
         broker.refetches.onDelivered(connection, clientId ?? '', topic, part, this.#needs.fetchesOnDemand)
-        broker.clientReads.onDelivered(connection, part)
       }
       broker.traffic.onFetched(topic, target.topicId, sizeBytes, code !== 0)
       broker.usage.onFetched(topic, connection.principal, sizeBytes)

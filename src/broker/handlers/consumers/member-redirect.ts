@@ -43,7 +43,7 @@ const METADATA_AGE_MS_MAX = 300_000
  */
 const GATEWAY_CHANGE_CODES = [errorCode.REBALANCE_IN_PROGRESS, errorCode.NOT_LEADER_OR_FOLLOWER]
 
-type Services = Pick<BrokerServices, 'world' | 'gateway' | 'absentMembers' | 'clientReads'>
+type Services = Pick<BrokerServices, 'world' | 'gateway' | 'absentMembers'>
 
 /** Offsets that hold only transaction markers. kafkajs moves past them without a commit. */
 interface Markers {
@@ -162,7 +162,6 @@ export class MemberRedirect implements RequestInterceptor {
       connection.view !== 'shared' && call.receivedMs - fetcher.respondedMs >= MEMBER_REDIRECT_PAUSE_MS_MIN
     const code = this.#takeRedirect(call, fetcher, mayBeLost)
     if (code !== 0) {
-      this.#services.clientReads.onRedirected(connection)
       call.reply(redirectOf(call, code))
       return false
     }
@@ -185,7 +184,6 @@ export class MemberRedirect implements RequestInterceptor {
       return response
     }
     fetcher.redirectCode = 0
-    this.#services.clientReads.onRedirected(context.connection)
     return { ...response, responses: redirectOf(context, redirectCode).responses }
   }
 

@@ -1,7 +1,10 @@
 /** Writes the tickets of `start-tickets.ts` into OffsetFetch responses, and redeems those in ListOffsets requests. */
 
+import { partitionName } from '../../../common/partitions.ts'
+import { membersOf } from '../../../coordination/explain/group-changes.ts'
 import type { GroupBody, PartitionBody } from '../../../coordination/groups/describe/offset-fetch.ts'
 import {
+  assignmentOf,
   NO_OFFSET,
   offsetInPlaceOfEnd,
   positionsOf,
@@ -16,6 +19,7 @@ import {
 } from '../../../protocol/extensions/groups/start-ticket.ts'
 import type { ListOffsetsRequest, ListOffsetsResponseInput } from '../../../protocol/messages/list-offsets.ts'
 import { requestNeeds } from '../../clients/client-profile.ts'
+import { BOUNDS_TIMEOUT_MS, BOUNDS_WAIT_MS_MAX } from '../../coordinators/groups/partition-bounds.ts'
 import { brokerRequests } from '../../peers/broker-request.ts'
 import { clientOf } from '../../requests/call.ts'
 import type { Permissions } from '../../security/authorizer.ts'
@@ -24,16 +28,15 @@ import { withOverrides } from '../common/call-overrides.ts'
 import { errorResponses } from '../common/error-responses.ts'
 import { type Call, continueAfter, replyAsync, serve } from '../common/handler.ts'
 import type { BrokerServices } from '../common/services.ts'
-import { storeStarts } from '../groups/assignment-starts.ts'
-import { identityOf } from '../groups/read-positions.ts'
+import { storeStarts } from '../groups/subscription-starts.ts'
 import { issuerOf, type TicketHolder } from './start-tickets.ts'
 
 /** kafkajs takes quadratic time for these entries. It requests the partitions that a response omits again before its next fetch. */
 const REPEATED_ENTRIES_MAX = 10_000
 /** With a gateway one partition would do, but a member may still have the true leaders in its cache. */
-const REPEATED_ENTRIES_WITH_GATEWAY_MAX = 1_000
+const REPEATED_ENTRIES_WITH_GATEWAY_MAX = REPEATED_ENTRIES_MAX / 10
 /** It covers the coordinator's wait for the leaders. */
-const REDEEM_TIMEOUT_MS = 5_000
+const REDEEM_TIMEOUT_MS = BOUNDS_WAIT_MS_MAX + 2 * BOUNDS_TIMEOUT_MS
 const LATEST = -1n
 
 type ListOffsetsHandler = (request: ListOffsetsRequest, call: Call<ListOffsetsResponseInput>) => void
@@ -43,8 +46,35 @@ function holderOf(call: Call<never>): TicketHolder {
 }
 
 /**
- * Adds a ticket to a response that has partitions without an offset, if the client may be a kafkajs member. With a gateway, the
- * member sends one ListOffsets request for all of them, so only the first ones carry the ticket. Otherwise each does.
+ * kafkajs's admin sends the same OffsetFetch as a member, so only the connection shows a member. But a member that has reconnected
+ * may send OffsetFetch first. So a caller is `unknown` if it resembles a member without a connection, and names only its partitions.
+ */
+function callerOf(
+  { groupId = '', topics = [] }: GroupBody,
+  state: GroupsState,
+  call: Call<never>,
+): 'member' | 'other' | 'unknown' {
+  const { groups } = call.broker
+  const members = membersOf(state, groupId)
+  if (members.has(groups.memberConnections.memberIdOf(call.connection) ?? '')) return 'member'
+
+  const requested = topics.flatMap(({ name: topic = '', partitions = [] }) =>
+    partitions.map(({ partitionIndex: partition = 0 }) => partitionName({ topic, partition })),
+  )
+  const mayBeMember = [...members.values()].some(({ id, clientId, clientHost }) => {
+    const resembles = clientId === (call.clientId ?? '') && clientHost === `/${clientOf(call).address}`
+    if (!resembles || groups.memberConnections.isConnected(id)) return false
+    const assigned = new Set(assignmentOf(state, groupId, id, groups.context().topics).map(partitionName))
+    return requested.every((name) => assigned.has(name))
+  })
+  return mayBeMember ? 'unknown' : 'other'
+}
+
+/**
+ * Adds a ticket to a kafkajs member's response that has partitions without an offset. With a gateway, the member sends one
+ * ListOffsets request for all of them, so only the first ones carry the ticket. Otherwise each does.
+ *
+ * An unknown caller's response omits those partitions. A member requests them again, after a heartbeat that shows its connection.
  */
 export function withTicket(
   body: GroupBody,
@@ -60,11 +90,11 @@ export function withTicket(
     requestNeeds('OffsetFetch', call).startTickets &&
     topics.some(({ partitions = [] }) => partitions.some(lacksOffset)) &&
     permissions.allows('READ', 'Group', groupId) &&
-    groups.context().config.hasStartOffsets(groupId) &&
-    startTickets.mayBeMember(connection, call.clientId ?? '', state, groupId)
-  if (!isDue) return body
+    groups.context().config.hasStartOffsets(groupId)
+  const caller = isDue ? callerOf(body, state, call) : 'other'
+  if (caller === 'other') return body
 
-  const ticket = startTickets.issue(holderOf(call), groupId, quorum.image)
+  const ticket = caller === 'member' ? startTickets.issue(holderOf(call), groupId, quorum.image) : 0
   const seesLeaders = gateway.isForwarding && connection.isDirect
   let entryCount = 0
   const repeat = (topic: string, partition: PartitionBody): PartitionBody[] => {
@@ -109,13 +139,7 @@ async function redeemHere(broker: BrokerServices, request: StartTicketRequest): 
   // If this write fails, the group's lag counts from the beginning. Each of the member's fetchers sends its own request, so the
   // group may also have committed by now.
   const context = groups.context()
-  const updates = partitions.map((id) => ({
-    ...id,
-    topicId: context.topics.idOf(id.topic) ?? '',
-    offset: NO_OFFSET,
-    policy: 'end' as const,
-  }))
-  coordinator.execute({ type: 'starts-updated', groupId, updates })
+  coordinator.execute({ type: 'end-looked-up', groupId, partitions })
   return {
     errorCode: 0,
     offsets: partitions.map(positionsOf(coordinator.state, groupId, context)).map(offsetInPlaceOfEnd),
@@ -172,7 +196,7 @@ export function redeemingTickets(lookUp: ListOffsetsHandler) {
           call,
           entries,
           new Map(
-            atEnd.map((entry, index) => [entry, missedLogStart(entry, call) ?? offsets[index] ?? LATEST]),
+            atEnd.map((entry, index) => [entry, withMissedRecords(offsets[index] ?? LATEST, entry, call)]),
           ),
           lookUp,
         )
@@ -180,13 +204,19 @@ export function redeemingTickets(lookUp: ListOffsetsHandler) {
   }
 }
 
-/** After OFFSET_OUT_OF_RANGE the member has committed -1. The coordinator's end would skip the records that have arrived since. */
-function missedLogStart({ topic, partition }: Entry, call: Call<never>): bigint | null {
-  const { clientReads, quorum } = call.broker
-  return clientReads.missedLogStart(identityOf(call), {
-    topicId: quorum.image.topicIds.get(topic) ?? '',
-    partition,
-  })
+/**
+ * After OFFSET_OUT_OF_RANGE in an empty log, the member has committed -1, and its new start would skip the records that have arrived
+ * since. If the fetch was that of another group's member, this one only gets the records of those seconds too.
+ */
+function withMissedRecords(start: bigint, { topic, partition }: Entry, call: Call<never>): bigint {
+  const { missedRecords, world } = call.broker
+  const missed = missedRecords
+    .of(topic, partition)
+    .findLast(
+      ({ clientId, clientHost }) => clientId === call.clientId && clientHost === `/${clientOf(call).address}`,
+    )
+  const isRecent = missed !== undefined && world.clock.wallMs() - missed.timeMs < REDEEM_TIMEOUT_MS
+  return isRecent && missed.toOffset < start ? missed.toOffset : start
 }
 
 interface Entry {

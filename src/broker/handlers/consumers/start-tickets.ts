@@ -9,17 +9,13 @@
  * 2. The consumer's gateway gets a ListOffsets request with that partition five times. The number also shows which broker issued it.
  * 3. The gateway sends StartTicket to that broker, and responds with the start offsets.
  */
-import type { GroupsState } from '../../../coordination/groups/state.ts'
 import type { MetadataImage } from '../../../coordination/metadata/image/image.ts'
 import type { Clock } from '../../../runtime/clock.ts'
-import type { Call } from '../../requests/call.ts'
 
 /** A partition that is listed once has no ticket. */
 const FIRST_TICKET = 2
 /** Outlasts kafkajs's default request timeout and session, so that a late request does not meet another group's ticket. */
 const TICKET_LIFETIME_MS = 60_000
-
-type ClientConnection = Call<never>['connection']
 
 export interface TicketHolder {
   readonly principal: string
@@ -50,43 +46,10 @@ export class StartTickets {
   readonly #clock: Clock
   /** By holder, in the order of their latest ticket, and then by ticket. */
   readonly #issued = new Map<string, { readonly issuedMs: number; readonly tickets: Map<number, Ticket> }>()
-  /** kafkajs sends all requests of a member to its coordinator on one connection. */
-  readonly #memberIds = new WeakMap<ClientConnection, string>()
-  readonly #connections = new Map<string, ClientConnection>()
 
   constructor(nodeId: number, clock: Clock) {
     this.#nodeId = nodeId
     this.#clock = clock
-  }
-
-  onMemberRequest(connection: ClientConnection, memberId: string): void {
-    if (this.#connections.get(memberId) === connection || connection.closed) return
-    if (this.#memberIds.has(connection)) this.#forget(connection)
-    else connection.onClosed(() => this.#forget(connection))
-    this.#memberIds.set(connection, memberId)
-    this.#connections.set(memberId, connection)
-  }
-
-  #forget(connection: ClientConnection): void {
-    const memberId = this.#memberIds.get(connection) ?? ''
-    if (this.#connections.get(memberId) === connection) this.#connections.delete(memberId)
-  }
-
-  /**
-   * kafkajs's admin sends the same OffsetFetch as a member, and would return the repeated entries. But a member that has reconnected
-   * may send OffsetFetch first, so a client with its client id counts as that member until the member's connection is known.
-   */
-  mayBeMember(connection: ClientConnection, clientId: string, state: GroupsState, groupId: string): boolean {
-    const classic = state.groups.get(groupId)
-    const members = classic?.members ?? state.consumerGroups.get(groupId)?.members
-    if (members === undefined) return false
-    if (members.has(this.#memberIds.get(connection) ?? '')) return true
-    return [...members.values()].some(
-      (member) =>
-        member.clientId === clientId &&
-        !this.#connections.has(member.id) &&
-        classic?.members.get(member.id)?.assignment.length !== 0,
-    )
   }
 
   /** Returns the group's current ticket, or else the lowest one that is free. */

@@ -5,9 +5,6 @@
 import { errorCode } from '../../../protocol/errors.ts'
 import type { Call } from '../common/handler.ts'
 
-/** How long a rebalance waits for the batch of a member without commits. */
-export const BATCH_WAIT_MS_MAX = 15_000
-
 type Connection = Call<never>['connection']
 
 /** For a connection with a request behind its JoinGroup, that request's number. */
@@ -33,21 +30,4 @@ export function withholdsError(
     broker.gateway.isForwarding &&
     broker.absentMembers.expectsFetch(groupId, memberId)
   )
-}
-
-/**
- * After the error, kafkajs drops the rest of its batch. Without a commit, nothing would show how much of it was handled, so the group
- * would repeat or skip records. Null if the error is due at once.
- */
-export function withholdsErrorInBatch(
-  code: number,
-  member: { readonly groupId: string; readonly memberId: string },
-  { broker }: Call<never>,
-): Promise<boolean> | null {
-  const state = broker.groups.stateOf(member.groupId)
-  if (code !== errorCode.REBALANCE_IN_PROGRESS || typeof state === 'number') return null
-  const timeoutMs = state.groups.get(member.groupId)?.members.get(member.memberId)?.rebalanceTimeoutMs ?? 0
-  const mayWait =
-    broker.absentMembers.rebalanceAgeMs(member.groupId) < Math.min(BATCH_WAIT_MS_MAX, timeoutMs / 2)
-  return mayWait ? broker.readPositions.isHandling(member) : null
 }

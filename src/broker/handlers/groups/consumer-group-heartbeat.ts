@@ -15,8 +15,7 @@ import type { Permissions } from '../../security/authorizer.ts'
 import { allOf, needsAllTopics, needsGroup } from '../common/access.ts'
 import { errorResponses } from '../common/error-responses.ts'
 import { type AccessTo, type Call, serve } from '../common/handler.ts'
-import { afterStoringStarts } from './assignment-starts.ts'
-import { afterStopping, followMember } from './read-positions.ts'
+import { afterStoringStarts } from './subscription-starts.ts'
 
 const access: AccessTo<typeof consumerGroupHeartbeat> = allOf(
   needsGroup('READ', errorResponses.ConsumerGroupHeartbeat),
@@ -40,7 +39,6 @@ function respond(
   const startsAtEnd = usesStartsTag.read(request) > 0
   const member = {
     groupId: request.groupId,
-    memberId: body.memberId ?? request.memberId,
     usesStarts: startsAtEnd,
     startsAtEnd,
   }
@@ -64,26 +62,20 @@ export const consumerGroupHeartbeatHandler = serve(
       call.reply(consumerHeartbeatError({ errorCode: errorCode.UNSUPPORTED_VERSION, errorMessage }))
       return
     }
-    const beat = (): void =>
-      broker.groups.request(
-        request.groupId,
-        (token) => ({
-          type: 'consumer-group-heartbeat',
-          token,
-          apiVersion,
-          request,
-          clientId: call.clientId ?? '',
-          clientHost: `/${call.connection.socket.remoteAddress}`,
-          newMemberId: request.memberId || randomUuid(broker.world.random),
-          needsSteadyAssignment: connectionNeeds(call.connection).steadyAssignment,
-          mayDescribe: (topic) => permissions.allows('DESCRIBE', 'Topic', topic),
-        }),
-        (reply) => respond(request, replyBody(reply, 'consumer-group-heartbeat'), call, permissions),
-      )
-    // A member reports its partitions when they have changed, and has a negative epoch when it leaves.
-    const isStopping =
-      request.memberEpoch < 0 || (request.memberEpoch > 0 && request.topicPartitions !== null)
-    followMember(request, call)
-    afterStopping(isStopping ? [request] : [], call, beat)
+    broker.groups.request(
+      request.groupId,
+      (token) => ({
+        type: 'consumer-group-heartbeat',
+        token,
+        apiVersion,
+        request,
+        clientId: call.clientId ?? '',
+        clientHost: `/${call.connection.socket.remoteAddress}`,
+        newMemberId: request.memberId || randomUuid(broker.world.random),
+        needsSteadyAssignment: connectionNeeds(call.connection).steadyAssignment,
+        mayDescribe: (topic) => permissions.allows('DESCRIBE', 'Topic', topic),
+      }),
+      (reply) => respond(request, replyBody(reply, 'consumer-group-heartbeat'), call, permissions),
+    )
   },
 )

@@ -191,7 +191,7 @@ export const ROUTES: Readonly<Record<string, Route>> = {
   BackupStep: nowhere,
   ForwardRequest: nowhere,
   ReadBacklog: nowhere,
-  ReadPositions: nowhere,
+  FindReaders: nowhere,
   ReadReplica: nowhere,
   ReplicaPush: nowhere,
   StartTicket: nowhere,

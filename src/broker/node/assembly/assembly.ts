@@ -19,13 +19,11 @@ import { Controller } from '../../controller/controller.ts'
 import { AbsentMembers } from '../../coordinators/groups/absent-members.ts'
 import { GroupCoordinators } from '../../coordinators/groups/group-coordinators.ts'
 import { BOUNDS_TIMEOUT_MS } from '../../coordinators/groups/partition-bounds.ts'
-import { ReadPositions } from '../../coordinators/groups/read-positions.ts'
-import { ReadQueries } from '../../coordinators/groups/read-queries.ts'
 import { ShareCoordinators } from '../../coordinators/share/share-coordinators.ts'
 import { TransactionCoordinators } from '../../coordinators/transactions/transaction-coordinators.ts'
 import { FetchSessions } from '../../fetch/fetch-sessions.ts'
+import { LogStartResets } from '../../fetch/log-start-resets.ts'
 import { MissedRecords } from '../../fetch/missed-records.ts'
-import { ClientReads } from '../../fetch/reads/client-reads.ts'
 import { Refetches } from '../../fetch/refetches.ts'
 import { Gateway } from '../../forwarding/gateway.ts'
 import { LateCopies } from '../../forwarding/late-copies.ts'
@@ -34,6 +32,7 @@ import { Router } from '../../forwarding/router.ts'
 import { createDeadLetterTopic, ensureShareStateTopic } from '../../handlers/common/auto-topic-creation.ts'
 import { LoopbackHint } from '../../handlers/common/loopback-hint.ts'
 import type { BrokerServices } from '../../handlers/common/services.ts'
+import { CommitlessProofs } from '../../handlers/consumers/commitless-proofs.ts'
 import { StartTickets } from '../../handlers/consumers/start-tickets.ts'
 import { controllerCommands } from '../../handlers/controller-commands.ts'
 import { handlers } from '../../handlers/index.ts'
@@ -202,9 +201,7 @@ function createPartitions(
 function closeServices(services: BrokerServices): void {
   const parts = [
     services.absentMembers,
-    services.readPositions,
-    services.readQueries,
-    services.clientReads,
+    services.commitlessProofs,
     services.router,
     services.work,
     services.shareLeaders,
@@ -254,9 +251,8 @@ function createGroupServices(
   | 'groups'
   | 'absentMembers'
   | 'boundsConnections'
-  | 'clientReads'
-  | 'readQueries'
-  | 'readPositions'
+  | 'logStartResets'
+  | 'commitlessProofs'
   | 'startTickets'
   | 'missedRecords'
   | 'refetches'
@@ -265,9 +261,8 @@ function createGroupServices(
     groups: new GroupCoordinators(services),
     absentMembers: new AbsentMembers(services),
     boundsConnections: new ReusedConnections(services, 'start-offsets', BOUNDS_TIMEOUT_MS),
-    clientReads: new ClientReads(services, world.clock),
-    readQueries: new ReadQueries(services),
-    readPositions: new ReadPositions(services),
+    logStartResets: new LogStartResets(),
+    commitlessProofs: new CommitlessProofs(services),
     startTickets: new StartTickets(config.nodeId, world.clock),
     missedRecords: new MissedRecords(world, metrics),
     refetches: new Refetches(world.clock),

@@ -37,8 +37,9 @@ export function createListeners(
       guard,
       throttling,
       changeAudit(audit),
-      services.clientReads,
+      services.logStartResets,
       new MemberRedirect(services),
+      services.commitlessProofs,
     ],
     anyErrorResponse,
   )

@@ -131,7 +131,10 @@ export function explainLag(facts: LagFacts, id: PartitionProgress): Finding[] {
     const message = `${logStartOffset - offset} record(s) were deleted before the group consumed them`
     return [findingOf(id, 'offset-out-of-range', message)]
   }
-  const lag = id.progress === 'caught-up' ? 0 : (id.lag ?? Number(leader.highWatermark) - offset)
+  // A group that reads without commits has no position to compare.
+  const isUnplaced = id.progress === 'reading' && id.lag === null
+  const lag =
+    id.progress === 'caught-up' || isUnplaced ? 0 : (id.lag ?? Number(leader.highWatermark) - offset)
   const blocked = leader.findings.find(({ cause }) => cause === 'under-min-isr')
   if (lag <= 0) return blocked ? [findingOf(id, blocked.cause, blocked.message)] : []
   const corrupt = corruptionsOf(facts.brokers, id).filter(

@@ -13,7 +13,7 @@ import { noChange } from '../draft.ts'
 import { reassignMoved } from '../holds/move.ts'
 import type { GroupRecord } from '../record.ts'
 import { forgetDeletedTopics } from '../share/share-state.ts'
-import { NO_OFFSET, positionRecord } from '../start-offsets.ts'
+import { hasCommits, isCommitless, NO_OFFSET, positionRecord } from '../start-offsets.ts'
 import { committedOffset, type GroupsState, pendingKey } from '../state.ts'
 import { offsetTombstone } from '../tombstones.ts'
 
@@ -86,7 +86,9 @@ function restartTopics(
   const start = {
     offset: NO_OFFSET,
     startOffset: 0n,
-    startPolicy: 'any',
+    // Java's or librdkafka's consumer would get it as a commit, and without commits of its own would return there for ever.
+    startPolicy: hasCommits(state, groupId) ? 'any' : 'unknown',
+    isCommitless: isCommitless(state, groupId),
     partitionCount: 1,
     topicId: ZERO_UUID,
   } as const

@@ -41,16 +41,8 @@ function ownersOf(state: GroupsState, groupId: string, { topics }: StartContext)
   return owners
 }
 
-/**
- * Not for a share group, whose positions the share coordinators have. `readOffsetOf` returns how far a member has read a partition
- * without a commit.
- */
-export function groupPositions(
-  state: GroupsState,
-  groupId: string,
-  context: StartContext,
-  readOffsetOf: (id: TopicPartition) => bigint | undefined = () => undefined,
-): GroupPosition[] {
+/** Not for a share group, whose positions the share coordinators have. */
+export function groupPositions(state: GroupsState, groupId: string, context: StartContext): GroupPosition[] {
   const { topics } = context
   const owners = ownersOf(state, groupId, context)
   const names = new Set([
@@ -70,7 +62,7 @@ export function groupPositions(
       return {
         ...id,
         committedOffset: isCommitted ? position.offset : NO_OFFSET,
-        offset: isCommitted ? position.offset : (readOffsetOf(id) ?? start),
+        offset: isCommitted ? position.offset : start,
         reachedMs: isCommitted ? (findOffsetRecord(state, groupId, id, topics)?.reachedMs ?? null) : null,
         owner: owners.get(topic)?.get(partition) ?? null,
       }

@@ -14,12 +14,19 @@ import { validateOffsetFetch } from '../consumer/offset-validation.ts'
 import type { TopicLookup } from '../decision.ts'
 import {
   findOffsetRecord,
+  hasCommits,
   NO_OFFSET,
   offsetInPlaceOfEnd,
   positionsOf,
   type StartContext,
 } from '../start-offsets.ts'
-import { type GroupsState, hasPendingOffset, isOfDeletedTopic } from '../state.ts'
+import {
+  committedOffset,
+  type GroupsState,
+  hasPendingOffset,
+  isOfDeletedTopic,
+  type StartPolicy,
+} from '../state.ts'
 
 /** KIP-709. */
 const FIRST_VERSION_WITH_MANY_GROUPS = 8
@@ -74,14 +81,23 @@ function deduplicate(groups: readonly RequestedGroup[]): RequestedGroup[] {
   })
 }
 
-/** With `showsBeginnings`, a start offset that suits every consumer is reported as the committed offset. */
+/**
+ * Which start offsets a caller gets as committed ones.
+ *
+ * - `none`: a tool, or kafkajs, which gets them in its lookup.
+ * - `beginnings`: those that suit every reset policy. This client reports it if it never commits.
+ * - `after-commit`: the same, once the group has committed. Java's consumer would otherwise return there in each rebalance.
+ * - `after-commit-all`: also those of a group that is known to start at the end. The caller is a consumer.
+ */
+export type ShownStarts = 'none' | 'beginnings' | 'after-commit' | 'after-commit-all'
+
 export function fetchOffsets(
   state: GroupsState,
   requested: RequestedGroup,
   requireStable: boolean,
   apiVersion: number,
   context: StartContext,
-  showsBeginnings = false,
+  shown: ShownStarts = 'none',
 ): GroupBody {
   const { groupId } = requested
   const lookup = context.topics
@@ -93,13 +109,22 @@ export function fetchOffsets(
   if (code !== 0) return fetchOffsetsError(requested, code, apiVersion)
 
   const positionOf = positionsOf(state, groupId, context)
+  let commits: boolean | undefined
+  const isShown = (topic: string, policy: StartPolicy): boolean => {
+    if (shown === 'none' || policy === 'unknown' || (policy === 'end' && shown !== 'after-commit-all'))
+      return false
+    commits ??= hasCommits(state, groupId)
+    return commits || shown === 'beginnings' || hadCommitsBeforeDeletion(state, groupId, topic)
+  }
   const offsetOf = (topic: string, partition: number): PartitionBody => {
     if (requireStable && hasPendingOffset(state, groupId, topic, partition))
       return noOffset(partition, errorCode.UNSTABLE_OFFSET_COMMIT)
     const stored = findOffsetRecord(state, groupId, { topic, partition }, lookup)
     const position = positionOf({ topic, partition })
-    const isShown = showsBeginnings && position.kind === 'start' && position.policy === 'any'
-    const offset = isShown ? position.offset : (stored?.offset ?? NO_OFFSET)
+    const offset =
+      position.kind === 'start' && isShown(topic, position.policy)
+        ? position.offset
+        : (stored?.offset ?? NO_OFFSET)
     return {
       partitionIndex: partition,
       committedOffset: offset,
@@ -122,6 +147,12 @@ export function fetchOffsets(
           return { name: topic.name, topicId: topic.topicId, partitions }
         })
   return { groupId, topics, errorCode: 0 }
+}
+
+/** `topics-deleted.ts` has left this record in place of the group's offsets. */
+function hadCommitsBeforeDeletion(state: GroupsState, groupId: string, topic: string): boolean {
+  const first = committedOffset(state, groupId, topic, 0)
+  return first?.topicId === ZERO_UUID && first.startPolicy === 'any'
 }
 
 /** Omits the records without an offset, for which Java's admin client would return null values. */

@@ -72,7 +72,7 @@ export function rebalancingMembers(
   const holds = holdsOf(state, groupId)
   const resumeOffset = (id: TopicPartition): bigint => {
     const position = positionOf(id)
-    // The group's start offset follows the member when it joins. After a move, the member's position no longer counts.
+    // Without a commit, a later rejoin would lead to the same offset. After a move, the member's position no longer counts.
     return position.kind !== 'committed' || isMoved(holds, id) ? ANY_OFFSET : position.offset
   }
   return [...group.members.values()]

@@ -201,7 +201,6 @@ describe('a fetch', () => {
       world: { clock },
       gateway: { brokerChanges: { count: 0 }, takeRefusal: () => 0 },
       absentMembers: { ofClient },
-      clientReads: { onRedirected() {} },
     })
     const connection = { softwareName: 'unknown' }
 

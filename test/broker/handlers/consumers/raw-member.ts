@@ -59,8 +59,8 @@ export async function groupCluster(options = {}) {
         const assignments = [{ memberId: id.memberId, assignment: assignmentOf({ [TOPIC]: [0] }) }]
         await run(coordinator.request(syncGroup, 3, { ...id, assignments }))
       },
-      async committed(): Promise<number> {
-        const topics = [{ name: TOPIC, partitionIndexes: [0] }]
+      async committed(partition = 0): Promise<number> {
+        const topics = [{ name: TOPIC, partitionIndexes: [partition] }]
         const response = await run(coordinator.request(offsetFetch, 5, { groupId, topics }))
         return Number(response.topics[0].partitions[0].committedOffset)
       },
@@ -69,6 +69,22 @@ export async function groupCluster(options = {}) {
         const response = await run(
           leader.request(listOffsets, 5, { replicaId: -1, topics: [{ name: TOPIC, partitions }] }),
         )
+        return Number(response.topics[0].partitions[0].offset)
+      },
+      /** The partition of each entry that kafkajs's OffsetFetch gets. */
+      async offsetEntries(partitionIndexes = [0]): Promise<number[]> {
+        const topics = [{ name: TOPIC, partitionIndexes }]
+        const response = await run(coordinator.request(offsetFetch, 4, { groupId, topics }))
+        return response.topics[0].partitions.map(({ partitionIndex }) => partitionIndex)
+      },
+      /** Looks up the end as kafkajs does. */
+      async lookUpWithTicket(): Promise<number> {
+        const partitions = (await it.offsetEntries()).map((partitionIndex) => ({
+          partitionIndex,
+          timestamp: -1n,
+        }))
+        const topics = [{ name: TOPIC, partitions }]
+        const response = await run(leader.request(listOffsets, 3, { replicaId: -1, topics }))
         return Number(response.topics[0].partitions[0].offset)
       },
       fetch: async (offset: number, maxWaitMs = 100) =>
@@ -92,17 +108,11 @@ export async function groupCluster(options = {}) {
         return errorName(response.topics[0].partitions[0].errorCode)
       },
       beat: async () => errorName((await run(coordinator.request(heartbeat, 3, id))).errorCode),
-      async runFor(ms: number) {
-        for (let passedMs = 0; passedMs < ms; passedMs += SESSION_MS / 3) {
-          await simulation.pass(SESSION_MS / 3)
-          await it.beat()
-        }
-      },
-      async leave(): Promise<string> {
+      async leave({ keepsConnections = false } = {}): Promise<string> {
         const response = await run(
           coordinator.request(leaveGroup, 3, { groupId, members: [{ memberId: id.memberId }] }),
         )
-        it.crash()
+        if (!keepsConnections) it.crash()
         return errorName(response.errorCode)
       },
       crash() {

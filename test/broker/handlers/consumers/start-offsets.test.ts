@@ -58,7 +58,7 @@ it.each([
   { nodes: 3, fromBeginning: false, clientId: 'app;sluice.direct' },
   { nodes: 3, fromBeginning: false, clientId: 'app;sluice.address=ADDRESS' },
 ])(
-  'continues where it has read, without a commit: %j',
+  'keeps its start through a restart without a commit: %j',
   { timeout: TIMEOUT_MS },
   async ({ nodes, fromBeginning, clientId }) => {
     await using cluster = await startCluster({ nodes, topics, configs })
@@ -72,8 +72,6 @@ it.each([
     await send(kafka, 't', 'old0', 'old1', 'old2')
     const start = () => startStockConsumer(app, { ...options, fromBeginning, autoCommit: false })
     const first = await start()
-    await send(kafka, 't', 'running0')
-    await first.received('running0')
     await first.fetchedAgain()
     expect(await offsetsOf(app)).toBe('-1 -1 -1 -1')
     await first.consumer.disconnect()
@@ -83,13 +81,27 @@ it.each([
     await send(kafka, 't', ...away)
     await using second = await start()
     await second.received(...away)
-    const older = fromBeginning ? ['old0', 'old1', 'old2', 'running0'] : []
+    const older = fromBeginning ? ['old0', 'old1', 'old2'] : []
     expect({ values: second.values.sort(), errors }).toEqual({
       values: [...away, ...older],
       errors: [],
     })
   },
 )
+
+it('starts in a topic to which only a new member subscribes, while an old one leads', {
+  timeout: TIMEOUT_MS,
+}, async () => {
+  await using cluster = await startCluster({ topics: [...topics, 'added'], configs })
+  const kafka = stockKafka(cluster.bootstrap)
+  await send(kafka, 'added', 'old0')
+  const old = await startStockConsumer(kafka, options)
+  await using next = await startStockConsumer(kafka, { ...options, topic: 'added' })
+  await send(kafka, 'added', 'during0')
+  await old.consumer.disconnect()
+  await next.received('during0')
+  expect(next.values).toEqual(['during0'])
+})
 
 it('gets a record that is sent as soon as it has joined, before it looks up its offsets', {
   timeout: TIMEOUT_MS,
@@ -365,7 +377,7 @@ it('gives no ticket to a client that may not commit for the group', { timeout: T
     await startStockConsumer(owner, { ...options, fromBeginning: true, autoCommit: false })
   ).consumer.disconnect()
   fault.end()
-  await expect.poll(() => offsetsOf(owner)).toBe(Array(8).fill(-1).join(' '))
+  await expect.poll(() => offsetsOf(owner)).toBe('')
   expect(await offsetsOf(viewer)).toBe('-1 -1 -1 -1')
 })
 

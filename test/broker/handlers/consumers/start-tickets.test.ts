@@ -1,7 +1,6 @@
 /** The tickets that connect a kafkajs consumer's ListOffsets with its group. */
 import { expect, it } from 'vitest'
 import { issuerOf, StartTickets } from '../../../../src/broker/handlers/consumers/start-tickets.ts'
-import { KafkajsGroup } from '../../../coordination/groups/rejoin/kafkajs-group.ts'
 
 const imageOf = (...ids: number[]) => ({ brokers: new Map(ids.map((id) => [id, {}])) })
 const image = imageOf(30, 4, 100)
@@ -10,14 +9,6 @@ const app = { principal: 'User:a', clientId: 'app' }
 function ticketsOf(nodeId: number) {
   const clock = { nowMs: 0, monotonicMs: () => clock.nowMs }
   return { clock, tickets: new StartTickets(nodeId, clock) }
-}
-
-function connection() {
-  const listeners = []
-  const close = () => {
-    for (const listener of listeners) listener()
-  }
-  return { closed: false, onClosed: (listener) => listeners.push(listener), close }
 }
 
 it.each([
@@ -66,25 +57,4 @@ it('replaces a ticket that names another broker since the cluster has grown', ()
   const grown = imageOf(1, 4, 30, 100)
   tickets.issue(app, 'a', image)
   expect(issuerOf(tickets.issue(app, 'a', grown), grown)).toBe(30)
-})
-
-it("takes a client with a member's client id for that member only while the member's connection is unknown", () => {
-  const { tickets } = ticketsOf(4)
-  const group = new KafkajsGroup({ t: 1 }).stabilize({ a: [0] })
-  const [own, other] = [connection(), connection()]
-  const verdicts = () =>
-    [
-      [own, 'c'],
-      [other, 'c'],
-      [other, 'admin'],
-    ].map(([one, clientId]) => tickets.mayBeMember(one, clientId, group.state, 'g'))
-  expect(verdicts()).toEqual([true, true, false])
-  tickets.onMemberRequest(own, group.idOf('a'))
-  // A new member has no offsets to look up yet.
-  group.join('b')
-  expect(verdicts()).toEqual([true, false, false])
-  own.close()
-  expect(verdicts()).toEqual([true, true, false])
-  group.send('leave-group', 'a')
-  expect(verdicts()).toEqual([false, false, false])
 })

@@ -1,5 +1,4 @@
 /** Applications whose group has no commit, or one that no longer exists, with stock kafkajs and Sluice's own clients. */
-import { setTimeout } from 'node:timers/promises'
 import { expect, it } from 'vitest'
 import { Client } from '../../../../src/client/index.ts'
 import { createApplicationCluster, describeGroup } from '../../../../src/client/internal.ts'
@@ -26,14 +25,19 @@ const LIBRARIES = {
   'sluice/kafkajs': (brokers) => new Kafka({ brokers, logLevel: 0 }),
 }
 
-async function lagOf(cluster): Promise<number> {
+async function lagsOf(cluster, groupId = 'g'): Promise<(number | null)[]> {
   const connections = createApplicationCluster({ bootstrap: cluster.bootstrap })
-  const { partitions } = await describeGroup(connections, 'g').finally(() => connections.close())
-  return partitions.reduce((sum, { lag }) => sum + lag, 0)
+  const { partitions } = await describeGroup(connections, groupId).finally(() => connections.close())
+  return partitions.map(({ lag }) => lag)
+}
+
+/** Its lag is unknown from then on, because no broker knows how far it has read. */
+function untilCommitless(cluster, groupId = 'g'): Promise<unknown> {
+  return until('the proof', 60_000, async () => (await lagsOf(cluster, groupId)).includes(null))
 }
 
 it.each(Object.keys(LIBRARIES))(
-  'a feed of %s gets each record once, through a second member and a deploy',
+  'a feed of %s repeats nothing for a second member, and gets only new records after a restart',
   slow,
   async (library) => {
     await using cluster = await startCluster({ nodes: 3, topics, configs })
@@ -42,36 +46,36 @@ it.each(Object.keys(LIBRARIES))(
     const first = await startStockConsumer(app, feed)
     await send(kafka, 't', 'a0', 'a1')
     await first.received('a0', 'a1')
-    await expect.poll(() => lagOf(cluster), { timeout: 30_000 }).toBe(0)
+    await untilCommitless(cluster)
 
     const second = await startStockConsumer(LIBRARIES[library](cluster.bootstrap), feed)
+    await until('the rejoin', 60_000, () => first.memberIds.length > 1)
+    await first.positioned()
     await send(kafka, 't', 'b0', 'b1')
     await until('both records', 60_000, () => first.values.length + second.values.length >= 4)
-    await expect.poll(() => lagOf(cluster), { timeout: 30_000 }).toBe(0)
     for (const { consumer } of [first, second]) await consumer.disconnect()
 
-    await send(kafka, 't', 'c0', 'c1')
+    await send(kafka, 't', 'stale0', 'stale1')
+    expect(await lagsOf(cluster)).toEqual([0, 0])
     await using third = await startStockConsumer(app, feed)
+    await send(kafka, 't', 'c0', 'c1')
     await third.received('c0', 'c1')
-    expect([first, second, third].flatMap(({ values }) => values).sort()).toEqual([
-      'a0',
-      'a1',
-      'b0',
-      'b1',
-      'c0',
-      'c1',
-    ])
+    const values = [first, second, third].flatMap((one) => one.values)
+    expect(values.sort()).toEqual(['a0', 'a1', 'b0', 'b1', 'c0', 'c1'])
   },
 )
 
 it("a feed gets nothing again when its coordinator's node dies", slow, async () => {
   await using cluster = await startCluster({ nodes: 3, topics, configs })
   const kafka = stockKafka(cluster.bootstrap)
-  await using reader = await startStockConsumer(kafka, { ...feed, groupId: await groupAt(kafka, 2, 'g') })
+  const groupId = await groupAt(kafka, 2, 'g')
+  await using reader = await startStockConsumer(kafka, { ...feed, groupId })
   await send(kafka, 't', 'a0', 'a1')
   await reader.received('a0', 'a1')
+  await untilCommitless(cluster, groupId)
   await cluster.kill(2)
   await until('a rejoin', 60_000, () => reader.memberIds.length > 1)
+  await reader.positioned()
   await send(kafka, 't', 'b0', 'b1')
   await reader.received('b0', 'b1')
   expect({ values: reader.values.sort(), crashes: reader.crashes }).toEqual({
@@ -105,15 +109,14 @@ it(
 )
 
 it.each(['classic', 'consumer'])(
-  'sluice/client continues where it has read, with the %s protocol',
+  'a feed of sluice/client gets only new records after a restart, with the %s protocol',
   slow,
   async (protocol) => {
     await using cluster = await startCluster({ topics, configs })
     const kafka = stockKafka(cluster.bootstrap)
     await using client = new Client({ bootstrap: cluster.bootstrap })
     const values = []
-    const run = async (value: string, isSentFirst: boolean) => {
-      if (isSentFirst) await send(kafka, 't', value)
+    const run = async (value: string) => {
       await using consumer = client.consumer({
         groupId: 'g',
         topics: ['t'],
@@ -125,13 +128,16 @@ it.each(['classic', 'consumer'])(
         for (const { records } of await consumer.poll({ timeoutMs: 100 }))
           values.push(...records.map((one) => String(one.value)))
       }
-      await until('the assignment', 60_000, () => poll().then(() => consumer.assignment.length === 2))
-      if (!isSentFirst) await send(kafka, 't', value)
+      const isPlaced = () =>
+        consumer.assignment.some((id) => id.partition === 0 && consumer.position(id) !== null)
+      await until('a position', 60_000, () => poll().then(isPlaced))
+      await send(kafka, 't', value)
       await until(value, 60_000, () => poll().then(() => values.includes(value)))
       await poll()
     }
-    await run('a0', false)
-    await run('b0', true)
+    await run('a0')
+    await send(kafka, 't', 'stale0')
+    await run('b0')
     expect(values).toEqual(['a0', 'b0'])
   },
 )
@@ -158,7 +164,7 @@ it('deleted records are no lag, for Sluice and for a tool that reads the commit'
     await admin.fetchTopicOffsets('t')
     await admin.deleteTopicRecords({ topic: 't', partitions: [{ partition: 0, offset: '-1' }] })
   })
-  expect(await lagOf(cluster)).toBe(0)
+  expect(await lagsOf(cluster)).toEqual([0, 0])
 
   await using second = await startStockConsumer(kafka, options)
   const committed = () => withAdmin(kafka, (admin) => admin.fetchOffsets({ groupId: 'g', topics: ['t'] }))
@@ -204,31 +210,3 @@ it.each(['running', 'busy', 'stopped'])(
     })
   },
 )
-
-it('a rebalance lets a slow feed finish its first batch', slow, async () => {
-  await using cluster = await startCluster({ topics: ['t'], configs })
-  const kafka = stockKafka(cluster.bootstrap)
-  const [isHandling, isRebalancing] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
-  const onMessage = async ({ heartbeat }) => {
-    isHandling.resolve()
-    await isRebalancing.promise
-    await setTimeout(SHORT_WAITS.heartbeatInterval)
-    await heartbeat()
-  }
-  await using first = await startStockConsumer(kafka, { ...feed, onMessage })
-  const producer = kafka.producer()
-  await producer.connect()
-  await producer.send({ topic: 't', messages: ['a', 'b', 'c'].map((value) => ({ value })) })
-  await producer.disconnect()
-  await isHandling.promise
-
-  const joining = startStockConsumer(stockKafka(cluster.bootstrap), feed)
-  const stateOf = async () => (await withAdmin(kafka, (admin) => admin.describeGroups(['g']))).groups[0].state
-  await expect.poll(stateOf, { timeout: 30_000 }).toBe('PreparingRebalance')
-  isRebalancing.resolve()
-  await using second = await joining
-  expect(first.values).toEqual(['a', 'b', 'c'])
-  await send(kafka, 't', 'd0')
-  await until('the last record', 60_000, () => [...first.values, ...second.values].includes('d0'))
-  expect([...first.values, ...second.values]).toEqual(['a', 'b', 'c', 'd0'])
-})

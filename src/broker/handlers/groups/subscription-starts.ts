@@ -1,26 +1,25 @@
-/** Stores a group's start offsets before a member gets its assignment. `coordination/groups/start-offsets.ts` has the rules. */
+/** Stores a group's start offsets in all its subscribed topics before a member gets its assignment. `coordination/groups/start-offsets.ts` has the rules. */
 
 import { listFirst } from '../../../common/list-first.ts'
 import { partitionName, type TopicPartition } from '../../../common/partitions.ts'
 import { pausedPartitions } from '../../../coordination/groups/holds/pause.ts'
 import {
-  assignmentOf,
   firstOfNewTopics,
   NO_OFFSET,
+  subscribedPartitions,
   withoutStart,
 } from '../../../coordination/groups/start-offsets.ts'
+import type { StartPolicy } from '../../../coordination/groups/state.ts'
 import { BOUNDS_WAIT_MS_MAX, fetchBounds } from '../../coordinators/groups/partition-bounds.ts'
 import type { Permissions } from '../../security/authorizer.ts'
 import { type Call, continueAfter } from '../common/handler.ts'
 import type { BrokerServices } from '../common/services.ts'
-import { followMember } from './read-positions.ts'
 
 const PARTITIONS_LISTED_MAX = 5
 
 export interface AssignedMember {
   readonly groupId: string
-  readonly memberId: string
-  /** The client needs start offsets with its assignment. Those of other clients follow from their first lookups. */
+  /** The client needs start offsets with its assignment. For other clients, only the topics' partition counts are stored. */
   readonly usesStarts: boolean
   /** The client has declared that it starts at the end. kafkajs shows that only later. */
   readonly startsAtEnd: boolean
@@ -28,7 +27,7 @@ export interface AssignedMember {
 
 /** Calls `respond` with false if the member must not get its assignment yet, because it would skip records. */
 export function afterStoringStarts(
-  { groupId, memberId, usesStarts, startsAtEnd }: AssignedMember,
+  { groupId, usesStarts, startsAtEnd }: AssignedMember,
   call: Call<never>,
   permissions: Permissions,
   respond: (isStored: boolean) => void,
@@ -40,25 +39,20 @@ export function afterStoringStarts(
     return
   }
 
-  followMember({ groupId, memberId }, call)
-  broker.readPositions.onAssigned({ groupId, memberId })
-
-  // The group has joined once one member has its assignment, and another member may die before it gets its own.
-  const { topics } = broker.groups.context()
-  const assigned = assignmentOf(state, groupId, usesStarts ? null : memberId, topics)
+  const context = broker.groups.context()
+  const { topics } = context
   const readable = (partitions: readonly TopicPartition[]): TopicPartition[] =>
     partitions.filter(({ topic }) => permissions.allows('READ', 'Topic', topic))
-  // No lookup shows the reset policy for a paused topic, and the group must get what arrives meanwhile.
-  const paused = readable(
-    withoutStart(state, groupId, pausedPartitions(state, groupId, topics), broker.groups.context()),
-  )
+  const subscribed = subscribedPartitions(state, groupId, topics)
   if (usesStarts) {
-    const missing = readable(withoutStart(state, groupId, assigned, broker.groups.context()))
-    continueAfter(call, storeStarts(broker, groupId, [...missing, ...paused], startsAtEnd), respond)
+    const missing = readable(withoutStart(state, groupId, subscribed, context))
+    continueAfter(call, storeStarts(broker, groupId, missing, startsAtEnd ? 'end' : 'unknown'), respond)
     return
   }
 
-  const starts = readable(firstOfNewTopics(state, groupId, assigned)).map((id) => ({
+  // The group must get what arrives during a pause. No request shows this client's reset policy, and only the beginning loses nothing with either.
+  const paused = readable(withoutStart(state, groupId, pausedPartitions(state, groupId, topics), context))
+  const starts = readable(firstOfNewTopics(state, groupId, subscribed)).map((id) => ({
     ...id,
     topicId: topics.idOf(id.topic) ?? '',
     logStartOffset: NO_OFFSET,
@@ -67,7 +61,7 @@ export function afterStoringStarts(
   const coordinator = broker.groups.of(groupId)
   if (starts.length > 0 && typeof coordinator !== 'number')
     coordinator.execute({ type: 'starts-found', groupId, starts })
-  if (paused.length > 0) continueAfter(call, storeStarts(broker, groupId, paused, true), respond)
+  if (paused.length > 0) continueAfter(call, storeStarts(broker, groupId, paused, 'any'), respond)
   else respond(true)
 }
 
@@ -76,7 +70,7 @@ export async function storeStarts(
   broker: BrokerServices,
   groupId: string,
   partitions: readonly TopicPartition[],
-  startsAtEnd = false,
+  policy: StartPolicy = 'unknown',
 ): Promise<boolean> {
   const { groups, world } = broker
   // All members get their assignments at once, and share one lookup.
@@ -87,7 +81,7 @@ export async function storeStarts(
 
   const coordinator = groups.of(groupId)
   if (typeof coordinator === 'number' || coordinator.unavailableCode !== 0) return false
-  if (found.length > 0 && !coordinator.execute({ type: 'starts-found', groupId, starts: found, startsAtEnd }))
+  if (found.length > 0 && !coordinator.execute({ type: 'starts-found', groupId, starts: found, policy }))
     return false
   if (unknown.length === 0) return (await new Promise((resolve) => coordinator.whenCommitted(resolve))) === 0
 
