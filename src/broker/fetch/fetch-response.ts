@@ -1,8 +1,10 @@
 /** Builds the topics of a Fetch response from the partitions that were read. */
+
 import { errorCode } from '../../protocol/errors.ts'
 import { type FetchResponseInput, fetch } from '../../protocol/messages/fetch.ts'
 import type { UnknownTaggedField } from '../../protocol/schema/field.ts'
 import { codeForVersion } from '../requests/legacy-error-codes.ts'
+import type { FetchSessions, OpenContext } from './fetch-sessions.ts'
 import { FIRST_VERSION_WITH_TOPIC_IDS } from './fetch-sessions.ts'
 import {
   EPOCH_REACHED,
@@ -152,4 +154,31 @@ function groupByTopic(
     entry.partitions.push(respond(part))
   }
   return [...byKey.values()]
+}
+
+/** The parts of a consumer's response. An incremental one has only the partitions that changed. */
+export function partsToReport(
+  sessions: Pick<FetchSessions, 'onResponded'>,
+  { session, kind }: OpenContext,
+  parts: readonly FetchedPartition[],
+): readonly FetchedPartition[] {
+  if (session === null) return parts
+  return parts.filter((part) => {
+    const { target } = part
+    const highWatermark = BigInt(part.highWatermark)
+    const logStartOffset = BigInt(part.logStartOffset)
+    const hasChanged =
+      target.mustRespond ||
+      part.sizeBytes > 0 ||
+      part.errorCode !== 0 ||
+      part.divergingEpoch !== null ||
+      part.preferredReadReplica >= 0 ||
+      highWatermark !== target.lastHighWatermark ||
+      logStartOffset !== target.lastLogStartOffset
+    target.lastHighWatermark = highWatermark
+    target.lastLogStartOffset = logStartOffset
+    target.mustRespond = part.errorCode !== 0
+    sessions.onResponded(session, target, part.sizeBytes > 0)
+    return hasChanged || kind === 'full'
+  })
 }

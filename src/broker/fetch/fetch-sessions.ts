@@ -69,8 +69,12 @@ export type FetchContext =
     }
   | { readonly kind: 'error'; readonly errorCode: number }
 
+export type OpenContext = Exclude<FetchContext, { kind: 'error' }>
+
 export const CONSUMER = -1
-const FINAL_EPOCH = -1
+export const NO_SESSION = 0
+/** A request with this epoch wants no session. */
+export const FINAL_EPOCH = -1
 const INITIAL_EPOCH = 0
 const SESSION_ID_MAX = 2 ** 31 - 1
 const MIN_EVICTION_MS = 120_000

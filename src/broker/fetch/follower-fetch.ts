@@ -17,7 +17,12 @@ import { limits } from '../../runtime/limits.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { Call } from '../requests/call.ts'
 import { followerResponseTopics, mustSyncEpoch } from './fetch-response.ts'
-import { type FetchSession, type FetchTarget, FIRST_VERSION_WITH_TOPIC_IDS } from './fetch-sessions.ts'
+import {
+  type FetchSession,
+  type FetchTarget,
+  FIRST_VERSION_WITH_TOPIC_IDS,
+  NO_SESSION,
+} from './fetch-sessions.ts'
 import { FollowerPush } from './follower-push.ts'
 import type { FollowerFetchServices, FollowerSession, ParkedFollowerFetch } from './follower-session.ts'
 import { acceptsPushes, readFetchSequence } from './follower-tags.ts'
@@ -43,8 +48,6 @@ export interface FetchingReplica {
   /** -1 if the request version has no broker epoch. */
   readonly brokerEpoch: bigint
 }
-
-const NO_SESSION = 0
 
 /** The follower cannot continue from its position. */
 function isRefused(part: FetchedPartition): boolean {

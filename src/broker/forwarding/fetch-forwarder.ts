@@ -12,10 +12,10 @@
 import { assert } from '../../common/assert.ts'
 import { topicByName } from '../../coordination/metadata/image/image.ts'
 import { errorCode } from '../../protocol/errors.ts'
-import type { FetchRequest } from '../../protocol/messages/fetch.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { Settings } from '../config/settings.ts'
+import type { GatewayReader, WaitingFetch } from '../fetch/consumer-fetch.ts'
 import type { FetchTarget } from '../fetch/fetch-sessions.ts'
 import {
   emptyPart,
@@ -39,13 +39,6 @@ const POLL_WAIT_MS_MIN = 100
 const ESTIMATED_ROUNDS_MAX = 3
 /** How long a gateway keeps batches for the consumer's next fetch. */
 export const FORWARDED_FETCH_HOLD_MS = 1_000
-
-/** The consumer's fetch that is in flight. */
-export interface WaitingFetch {
-  readonly request: Pick<FetchRequest, 'minBytes' | 'maxWaitMs' | 'isolationLevel' | 'rackId' | 'replicaId'>
-  readonly startMs: number
-  wake(): void
-}
 
 interface LastResponse {
   readonly sentMs: number
@@ -97,7 +90,7 @@ export function fetchForwarderFor(call: FetchCall): FetchForwarder | null {
   return forwarder
 }
 
-export class FetchForwarder {
+export class FetchForwarder implements GatewayReader {
   /** Null while a fetch is in flight, and if this broker leads all the consumer's partitions. */
   lastResponse: LastResponse | null = null
   readonly #services: ForwarderServices

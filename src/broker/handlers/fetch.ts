@@ -1,24 +1,24 @@
 /**
  * Fetch (1), versions 4–18, with sessions (KIP-227). Topics are named by id from version 13 (KIP-516).
  *
- * Opens the request's session, and passes it to `FollowerFetch` or `ConsumerFetch`.
+ * Opens the request's session, and passes it to `FollowerFetch` or `ClientFetch`.
  */
 
 import { errorCode } from '../../protocol/errors.ts'
 import { type FetchRequest, type FetchResponseInput, fetch } from '../../protocol/messages/fetch.ts'
-import { CONSUMER } from '../fetch/fetch-sessions.ts'
+import {
+  CONSUMER,
+  FIRST_VERSION_WITH_TOPIC_IDS,
+  NO_SESSION,
+  type OpenContext,
+} from '../fetch/fetch-sessions.ts'
 import { type FetchingReplica, FollowerFetch } from '../fetch/follower-fetch.ts'
 import { FollowerSession, followerSessions } from '../fetch/follower-session.ts'
 import type { Permissions } from '../security/authorizer.ts'
 import { checkedByHandler, dependsOn, needsCluster } from './common/access.ts'
 import { errorResponses } from './common/error-responses.ts'
 import { type AccessTo, type Call, serve } from './common/handler.ts'
-import {
-  ConsumerFetch,
-  FIRST_VERSION_WITH_TOPIC_IDS,
-  NO_SESSION,
-  type OpenContext,
-} from './consumers/consumer-fetch.ts'
+import { ClientFetch } from './consumers/client-fetch.ts'
 
 /** Returns null for a consumer. */
 function replicaOf(request: FetchRequest): FetchingReplica | null {
@@ -126,7 +126,7 @@ function respond(request: FetchRequest, call: Call<FetchResponseInput>, permissi
     call.connection.principal,
   )
   if (context.kind === 'error') replyError(call, context.errorCode)
-  else new ConsumerFetch(call, request, context, permissions).read()
+  else new ClientFetch(call, request, context).start(permissions)
 }
 
 export const fetchHandler = serve(fetch, access, respond, { forwardingDenial: errorResponses.Fetch })

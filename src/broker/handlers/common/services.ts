@@ -20,7 +20,6 @@ import type { GroupCoordinators } from '../../coordinators/groups/group-coordina
 import type { ShareCoordinators } from '../../coordinators/share/share-coordinators.ts'
 import type { TransactionCoordinators } from '../../coordinators/transactions/transaction-coordinators.ts'
 import type { FetchSessions } from '../../fetch/fetch-sessions.ts'
-import type { LogStartResets } from '../../fetch/log-start-resets.ts'
 import type { MissedRecords } from '../../fetch/missed-records.ts'
 import type { Refetches } from '../../fetch/refetches.ts'
 import type { Gateway } from '../../forwarding/gateway.ts'
@@ -48,6 +47,8 @@ import type { ShareLeaders } from '../../share/share-leaders.ts'
 import type { ShareSessions } from '../../share/share-sessions.ts'
 import type { UsageMetering } from '../../usage/usage-metering.ts'
 import type { CommitlessProofs } from '../consumers/commitless-proofs.ts'
+import type { LogStartResets } from '../consumers/log-start-resets.ts'
+import type { MemberRedirect } from '../consumers/member-redirect.ts'
 import type { StartTickets } from '../consumers/start-tickets.ts'
 import type { LoopbackHint } from './loopback-hint.ts'
 
@@ -80,6 +81,7 @@ export interface BrokerServices {
   readonly repairs: LogRepairs
   readonly groups: GroupCoordinators
   readonly absentMembers: AbsentMembers
+  readonly memberRedirect: MemberRedirect
   readonly work: WorkReporter
   readonly boundsConnections: ReusedConnections
   readonly commitlessProofs: CommitlessProofs

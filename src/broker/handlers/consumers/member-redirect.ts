@@ -22,19 +22,17 @@ import {
   ANY_OFFSET,
   type RebalancingMember,
 } from '../../../protocol/extensions/groups/absent-members.ts'
-import { type FetchRequest, type FetchResponseInput, fetch } from '../../../protocol/messages/fetch.ts'
+import type { FetchRequest } from '../../../protocol/messages/fetch.ts'
 import { batchSizeBytes, isControl, lastOffset } from '../../../protocol/records/batch.ts'
 import { limits } from '../../../runtime/limits.ts'
-import { requestNeeds } from '../../clients/client-profile.ts'
-import { absenceOf } from '../../coordinators/groups/absent-members.ts'
-import type { Call } from '../../requests/call.ts'
-import type { RequestContext, RequestInterceptor } from '../../requests/interceptor.ts'
-import { errorResponses } from '../common/error-responses.ts'
-import type { BrokerServices } from '../common/services.ts'
+import type { World } from '../../../runtime/world.ts'
+import { type AbsentMembers, absenceOf } from '../../coordinators/groups/absent-members.ts'
+import type { FetchedPartition } from '../../fetch/partition-fetch.ts'
+import type { Gateway } from '../../forwarding/gateway.ts'
+import { type Call, clientOf } from '../../requests/call.ts'
 
 /** A shorter time between a fetch response and the next fetch is no back-off. kafkajs backs off for at least 240 ms by default. */
 const MEMBER_REDIRECT_PAUSE_MS_MIN = 100
-const NO_SESSION_EPOCH = -1
 /** The default of `metadataMaxAge`, after which a client has the present list of brokers. */
 const METADATA_AGE_MS_MAX = 300_000
 /**
@@ -43,7 +41,13 @@ const METADATA_AGE_MS_MAX = 300_000
  */
 const GATEWAY_CHANGE_CODES = [errorCode.REBALANCE_IN_PROGRESS, errorCode.NOT_LEADER_OR_FOLLOWER]
 
-type Services = Pick<BrokerServices, 'world' | 'gateway' | 'absentMembers'>
+interface Services {
+  readonly world: Pick<World, 'clock'>
+  readonly gateway: Gateway
+  readonly absentMembers: AbsentMembers
+}
+
+type FetchCall = Pick<Call<never>, 'apiVersion' | 'clientId' | 'connection' | 'forwardedFor'>
 
 /** Offsets that hold only transaction markers. kafkajs moves past them without a commit. */
 interface Markers {
@@ -62,12 +66,6 @@ interface Fetcher {
   readonly brokerChangeCount: number
   /** The last markers that it has received of each partition. */
   readonly markers: Map<string, Markers>
-}
-
-function isRedirectable(context: RequestContext): boolean {
-  if (context.api.key !== fetch.key || !requestNeeds('Fetch', context).rejoinHelp) return false
-  const { replicaId, sessionEpoch } = context.request as FetchRequest
-  return replicaId < 0 && sessionEpoch === NO_SESSION_EPOCH
 }
 
 function fetchOffsetsOf({ topics }: FetchRequest): Map<string, bigint> {
@@ -114,37 +112,23 @@ function offsetAfterMarkers(records: readonly Buffer[]): bigint | null {
   return nextOffset
 }
 
-function noteMarkers(
-  { markers }: Fetcher,
-  request: FetchRequest,
-  { responses = [] }: FetchResponseInput,
-): void {
-  let fetchOffsets: Map<string, bigint> | undefined
-  for (const { topic, partitions = [] } of responses)
-    for (const { partitionIndex, records } of partitions) {
-      // A kafkajs consumer gets no file regions.
-      const nextOffset = offsetAfterMarkers((records ?? []) as readonly Buffer[])
-      if (nextOffset === null) continue
+function noteMarkers({ markers }: Fetcher, parts: readonly FetchedPartition[]): void {
+  for (const { target, records } of parts) {
+    // A kafkajs consumer gets no file regions.
+    const nextOffset = offsetAfterMarkers(records as readonly Buffer[])
+    if (nextOffset === null) continue
 
-      const key = `${topic}-${partitionIndex}`
-      fetchOffsets ??= fetchOffsetsOf(request)
-      const fetchOffset = fetchOffsets.get(key) ?? nextOffset
-      const earlier = markers.get(key)
-      markers.set(key, {
-        fromOffset: earlier?.nextOffset === fetchOffset ? earlier.fromOffset : fetchOffset,
-        nextOffset,
-      })
-    }
+    const { topic, index, fetchOffset } = target
+    const earlier = markers.get(`${topic}-${index}`)
+    const fromOffset = earlier?.nextOffset === fetchOffset ? earlier.fromOffset : fetchOffset
+    markers.set(`${topic}-${index}`, { fromOffset, nextOffset })
+  }
 }
 
-function redirectOf({ request, apiVersion }: RequestContext, code: number): FetchResponseInput {
-  return errorResponses.Fetch(request as FetchRequest, code, '', apiVersion)
-}
-
-export class MemberRedirect implements RequestInterceptor {
+export class MemberRedirect {
   readonly #services: Services
-  readonly #fetchers = new WeakMap<RequestContext['connection'], Fetcher>()
-  readonly #inFlight = new Map<RequestContext, Fetcher>()
+  readonly #fetchers = new WeakMap<FetchCall['connection'], Fetcher>()
+  readonly #inFlight = new Map<FetchCall, FetchRequest>()
 
   constructor(services: Services) {
     this.#services = services
@@ -152,65 +136,51 @@ export class MemberRedirect implements RequestInterceptor {
     services.gateway.sendConsumersAway = () => this.#endWaitingFetches()
   }
 
-  onRequest(_request: unknown, call: RequestContext & Call<unknown>): boolean {
-    if (!isRedirectable(call)) return true
-    const { connection } = call
-    const fetcher = this.#fetchers.get(connection) ?? this.#addFetcher(connection)
-
+  /** Returns the error with which the fetch must fail at once. After 0, call `onResponse`. */
+  onFetch(call: FetchCall, request: FetchRequest): number {
+    const fetcher = this.#fetcherOf(call)
+    const nowMs = this.#services.world.clock.monotonicMs()
     // Behind a shared address, a member does not need to find its coordinator.
     const mayBeLost =
-      connection.view !== 'shared' && call.receivedMs - fetcher.respondedMs >= MEMBER_REDIRECT_PAUSE_MS_MIN
-    const code = this.#takeRedirect(call, fetcher, mayBeLost)
-    if (code !== 0) {
-      call.reply(redirectOf(call, code))
-      return false
-    }
-    this.#inFlight.set(call, fetcher)
-    return true
+      call.connection.view !== 'shared' && nowMs - fetcher.respondedMs >= MEMBER_REDIRECT_PAUSE_MS_MIN
+    const code = this.#takeRedirect(call, request, mayBeLost)
+    if (code === 0) this.#inFlight.set(call, request)
+    else fetcher.respondedMs = nowMs
+    return code
   }
 
-  onResponse(body: unknown, context: RequestContext): unknown {
-    if (!isRedirectable(context)) return body
-    const fetcher = this.#inFlight.get(context)
-    this.#inFlight.delete(context)
-    const known = this.#fetchers.get(context.connection)
-    if (known !== undefined) known.respondedMs = this.#services.world.clock.monotonicMs()
-    if (fetcher === undefined) return body
-
-    const response = body as FetchResponseInput
+  /** Returns the error that must replace `parts`, or 0. */
+  onResponse(call: FetchCall, parts: readonly FetchedPartition[]): number {
+    const fetcher = this.#fetcherOf(call)
     const { redirectCode } = fetcher
-    if (redirectCode === 0) {
-      noteMarkers(fetcher, context.request as FetchRequest, response)
-      return response
-    }
+    this.#inFlight.delete(call)
+    fetcher.respondedMs = this.#services.world.clock.monotonicMs()
     fetcher.redirectCode = 0
-    return { ...response, responses: redirectOf(context, redirectCode).responses }
+    if (redirectCode === 0) noteMarkers(fetcher, parts)
+    return redirectCode
   }
 
-  #addFetcher(connection: RequestContext['connection']): Fetcher {
-    const fetcher: Fetcher = {
+  #fetcherOf({ connection }: FetchCall): Fetcher {
+    return this.#fetchers.getOrInsertComputed(connection, () => ({
       respondedMs: Number.NEGATIVE_INFINITY,
       redirectCounts: new Map(),
       redirectCode: 0,
       brokerChangeCount: this.#services.gateway.brokerChanges.count,
       markers: new Map(),
-    }
-    this.#fetchers.set(connection, fetcher)
-    return fetcher
+    }))
   }
 
   #endWaitingFetches(): void {
-    for (const [call, fetcher] of this.#inFlight) {
-      if (call.connection.closed) this.#inFlight.delete(call)
-      else if (fetcher.redirectCode === 0) {
-        fetcher.redirectCode = this.#takeRedirect(call, fetcher, false)
-        if (fetcher.redirectCode !== 0) call.connection.longPoll?.end()
-      }
+    for (const [call, request] of this.#inFlight) {
+      const fetcher = this.#fetcherOf(call)
+      if (fetcher.redirectCode !== 0) continue
+      fetcher.redirectCode = this.#takeRedirect(call, request, false)
+      if (fetcher.redirectCode !== 0) call.connection.longPoll?.end()
     }
   }
 
   /** Returns the error that makes the fetch's member join, or 0. */
-  #takeRedirect(call: RequestContext, fetcher: Fetcher, mayBeLost: boolean): number {
+  #takeRedirect(call: FetchCall, request: FetchRequest, mayBeLost: boolean): number {
     const { gateway, world } = this.#services
     const hasSleepers = call.connection.view === 'gateway' && gateway.isForwarding
     if (hasSleepers && gateway.isStopping && !call.connection.isDirect && gateway.hasSuccessorFor(call))
@@ -218,21 +188,25 @@ export class MemberRedirect implements RequestInterceptor {
     const refusal = gateway.takeRefusal('Fetch', call, GATEWAY_CHANGE_CODES)
     if (refusal !== 0) return refusal
 
-    const members = this.#takeAbsences(call, fetcher, mayBeLost)
+    const members = this.#takeAbsences(call, request, mayBeLost)
     if (members.length === 0) return 0
     const { count, lastMs } = gateway.brokerChanges
     const knowsBrokers =
-      count === fetcher.brokerChangeCount || world.clock.monotonicMs() - lastMs > METADATA_AGE_MS_MAX
+      count === this.#fetcherOf(call).brokerChangeCount ||
+      world.clock.monotonicMs() - lastMs > METADATA_AGE_MS_MAX
     const isQuick = hasSleepers && knowsBrokers && members.every((member) => 'positions' in member)
     return isQuick ? errorCode.NOT_LEADER_OR_FOLLOWER : errorCode.REBALANCE_IN_PROGRESS
   }
 
   /** Returns the absent members that the fetch may belong to, if one has a redirect left, and counts that. */
-  #takeAbsences(call: RequestContext, fetcher: Fetcher, mayBeLost: boolean): AbsentMember[] {
-    const candidates = this.#services.absentMembers.ofClient(call.clientId ?? '', `/${call.clientAddress}`)
+  #takeAbsences(call: FetchCall, request: FetchRequest, mayBeLost: boolean): AbsentMember[] {
+    const candidates = this.#services.absentMembers.ofClient(
+      call.clientId ?? '',
+      `/${clientOf(call).address}`,
+    )
     if (candidates.length === 0) return []
 
-    const request = call.request as FetchRequest
+    const fetcher = this.#fetcherOf(call)
     const fetchOffsets = fetchOffsetsOf(request)
     const members = candidates.filter((member) =>
       'positions' in member

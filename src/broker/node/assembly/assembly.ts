@@ -22,7 +22,6 @@ import { BOUNDS_TIMEOUT_MS } from '../../coordinators/groups/partition-bounds.ts
 import { ShareCoordinators } from '../../coordinators/share/share-coordinators.ts'
 import { TransactionCoordinators } from '../../coordinators/transactions/transaction-coordinators.ts'
 import { FetchSessions } from '../../fetch/fetch-sessions.ts'
-import { LogStartResets } from '../../fetch/log-start-resets.ts'
 import { MissedRecords } from '../../fetch/missed-records.ts'
 import { Refetches } from '../../fetch/refetches.ts'
 import { Gateway } from '../../forwarding/gateway.ts'
@@ -33,6 +32,8 @@ import { createDeadLetterTopic, ensureShareStateTopic } from '../../handlers/com
 import { LoopbackHint } from '../../handlers/common/loopback-hint.ts'
 import type { BrokerServices } from '../../handlers/common/services.ts'
 import { CommitlessProofs } from '../../handlers/consumers/commitless-proofs.ts'
+import { LogStartResets } from '../../handlers/consumers/log-start-resets.ts'
+import { MemberRedirect } from '../../handlers/consumers/member-redirect.ts'
 import { StartTickets } from '../../handlers/consumers/start-tickets.ts'
 import { controllerCommands } from '../../handlers/controller-commands.ts'
 import { handlers } from '../../handlers/index.ts'
@@ -94,6 +95,7 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
   const comparison: LeaderComparison = new LeaderComparison(() => services)
   const watched = { controller, lease, majority, partitions, fetchers, probes, comparison }
   const health: HealthParts = assembleHealth(context, watched, () => services)
+  const forwarding = createForwarding(context, () => services)
 
   const services: BrokerServices = {
     world,
@@ -114,9 +116,9 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
     producerIds: new ProducerIdManager(config.nodeId, controller, quorum),
     producerAdmission: new ProducerAdmission(storage.manager.producerBudget, world.clock, metrics),
     connectToBroker,
-    ...createForwarding(context, () => services),
+    ...forwarding,
     repairs: new LogRepairs(() => services, metrics),
-    ...createGroupServices(context, () => services),
+    ...createGroupServices(context, () => services, forwarding.gateway),
     transactions: new TransactionCoordinators(() => services, metrics),
     ...createShareServices(context, () => services),
     schemas: new SchemaValidation(() => services),
@@ -246,10 +248,12 @@ function createForwarding(
 function createGroupServices(
   { config, world, metrics }: NodeContext,
   services: () => BrokerServices,
+  gateway: Gateway,
 ): Pick<
   BrokerServices,
   | 'groups'
   | 'absentMembers'
+  | 'memberRedirect'
   | 'boundsConnections'
   | 'logStartResets'
   | 'commitlessProofs'
@@ -257,9 +261,11 @@ function createGroupServices(
   | 'missedRecords'
   | 'refetches'
 > {
+  const absentMembers = new AbsentMembers(services)
   return {
     groups: new GroupCoordinators(services),
-    absentMembers: new AbsentMembers(services),
+    absentMembers,
+    memberRedirect: new MemberRedirect({ world, gateway, absentMembers }),
     boundsConnections: new ReusedConnections(services, 'start-offsets', BOUNDS_TIMEOUT_MS),
     logStartResets: new LogStartResets(),
     commitlessProofs: new CommitlessProofs(services),

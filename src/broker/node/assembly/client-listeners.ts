@@ -5,7 +5,6 @@ import type { Network } from '../../../runtime/network.ts'
 import { anyErrorResponse } from '../../handlers/any-error-response.ts'
 import type { Handler } from '../../handlers/common/handler.ts'
 import type { BrokerServices } from '../../handlers/common/services.ts'
-import { MemberRedirect } from '../../handlers/consumers/member-redirect.ts'
 import { SharedAdmission } from '../../handlers/routing/admission.ts'
 import type { StaleMetadataGuard } from '../../health/stale-metadata-guard.ts'
 import { type ConnectionLimits, Listeners } from '../../network/listeners.ts'
@@ -38,7 +37,6 @@ export function createListeners(
       throttling,
       changeAudit(audit),
       services.logStartResets,
-      new MemberRedirect(services),
       services.commitlessProofs,
     ],
     anyErrorResponse,

@@ -8,7 +8,6 @@ import {
 import { MemberRedirect } from '../../../../src/broker/handlers/consumers/member-redirect.ts'
 import { emptyImage } from '../../../../src/coordination/metadata/image/image.ts'
 import { errorCode } from '../../../../src/protocol/errors.ts'
-import { fetch } from '../../../../src/protocol/messages/fetch.ts'
 import { assignmentOf, KafkajsGroup } from '../../../coordination/groups/rejoin/kafkajs-group.ts'
 
 class TestClock {
@@ -197,32 +196,23 @@ describe('a fetch', () => {
     const member = { memberId: 'm', coordinatorEpoch: 1, assignment: assignmentOf({ t: [0, 1] }) }
     const absent = [member]
     const ofClient = (clientId, host) => (clientId === 'c' && host === '/::1' ? absent : [])
-    const interceptor = new MemberRedirect({
+    const redirect = new MemberRedirect({
       world: { clock },
       gateway: { brokerChanges: { count: 0 }, takeRefusal: () => 0 },
       absentMembers: { ofClient },
     })
-    const connection = { softwareName: 'unknown' }
+    const connectionFrom = (remoteAddress = '::1') => ({ socket: { remoteAddress } })
+    const connection = connectionFrom()
 
-    /** Returns the error code of the first partition, or 0 if the fetch reaches its handler. */
-    function send({ afterMs = 300, partitions = { t: [1] }, fields = {}, ...context } = {}): number {
+    /** Returns the error code, or 0 if the fetch is served. */
+    function send({ afterMs = 300, partitions = { t: [1] }, clientId = 'c', from = null } = {}): number {
       clock.nowMs += afterMs
       const topics = Object.entries(partitions).map(([topic, indexes]) => ({
         topic,
         partitions: indexes.map((partition) => ({ partition })),
       }))
-      const request = { replicaId: -1, sessionEpoch: -1, topics, ...fields }
-      const codes = []
-      const call = {
-        ...{ api: fetch, apiVersion: 11, clientId: 'c', clientAddress: '::1', connection, request },
-        receivedMs: clock.nowMs,
-        reply: ({ responses }) => codes.push(responses[0].partitions[0].errorCode),
-        ...context,
-      }
-      if (interceptor.onRequest(request, call)) codes.push(0)
-      interceptor.onResponse({}, call)
-      expect(codes).toHaveLength(1)
-      return codes[0]
+      const call = { apiVersion: 11, clientId, connection: from === null ? connection : connectionFrom(from) }
+      return redirect.onFetch(call, { topics }) || redirect.onResponse(call, [])
     }
     return { send, absent, member }
   }
@@ -232,7 +222,7 @@ describe('a fetch', () => {
   it('is redirected three times for each connection and move', () => {
     const { send, member } = broker()
     expect([send({ afterMs: 0 }), send(), send(), send()]).toEqual([REDIRECT, REDIRECT, REDIRECT, 0])
-    expect(send({ connection: { softwareName: 'unknown' } })).toBe(REDIRECT)
+    expect(send({ from: '::1' })).toBe(REDIRECT)
     member.coordinatorEpoch++
     expect(send()).toBe(REDIRECT)
   })
@@ -254,15 +244,9 @@ describe('a fetch', () => {
 
   it.each([
     { clientId: 'd' },
-    { clientAddress: '::2' },
+    { from: '::2' },
     { partitions: { t: [1, 2] } },
     { partitions: { t: [1], u: [0] } },
-    { apiVersion: 10 },
-    { apiVersion: 12 },
-    { api: { key: 0 } },
-    { connection: { softwareName: 'librdkafka' } },
-    { fields: { sessionEpoch: 0 } },
-    { fields: { replicaId: 0 } },
   ])('is served with %j', (difference) => {
     expect(broker().send(difference)).toBe(0)
   })

@@ -187,6 +187,13 @@ describe('leaves a fetch waiting', () => {
     expect(await outcomeOf(poll(offsets))).toBe('waited')
   })
 
+  it.each([{ version: 10 }, { sessionEpoch: 0 }])('that kafkajs would not send: %j', async (difference) => {
+    const { outcomeOf, connect } = await withMember()
+    expect(await outcomeOf(connect(1).poll({ 0: 1, 1: 0 }, { maxWaitMs: WAIT_MS, ...difference }))).toBe(
+      'waited',
+    )
+  })
+
   it('of another client id', async () => {
     const { poll, outcomeOf, connect } = await withMember()
     expect(await outcomeOf(poll(undefined, connect(1, 'other')))).toBe('waited')

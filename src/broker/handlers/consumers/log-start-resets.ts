@@ -4,16 +4,16 @@
  * After OFFSET_OUT_OF_RANGE, a consumer that starts at the end looks that end up. If this is its connection's next request for the
  * partition, it gets the log start offset instead. It has read nothing from there on, so it repeats nothing.
  */
-import { partitionName } from '../../common/partitions.ts'
-import { type FetchRequest, fetch } from '../../protocol/messages/fetch.ts'
+import { partitionName } from '../../../common/partitions.ts'
+import { type FetchRequest, fetch } from '../../../protocol/messages/fetch.ts'
 import {
   type ListOffsetsRequest,
   type ListOffsetsResponseInput,
   listOffsets,
-} from '../../protocol/messages/list-offsets.ts'
-import { connectionNeeds } from '../clients/client-profile.ts'
-import type { RequestContext, RequestInterceptor } from '../requests/interceptor.ts'
-import type { FetchedPartition } from './partition-fetch.ts'
+} from '../../../protocol/messages/list-offsets.ts'
+import { connectionNeeds } from '../../clients/client-profile.ts'
+import type { FetchedPartition } from '../../fetch/partition-fetch.ts'
+import type { RequestContext, RequestInterceptor } from '../../requests/interceptor.ts'
 
 const LATEST = -1n
 

@@ -1,12 +1,12 @@
 /** Reduces a partition's part of a fetch to one record, so that a handler of batches shows which record it fails at. */
-import { assert } from '../../common/assert.ts'
-import { baseOffset, COMPRESSION_MASK, isControl, lastOffset } from '../../protocol/records/batch.ts'
-import { readBatchHeader } from '../../protocol/records/batch-header.ts'
-import { rebuildBatch } from '../../protocol/records/builder.ts'
-import { decodeRecords } from '../../protocol/records/record.ts'
-import { batchPayload } from '../../protocol/records/record-set.ts'
-import { wholeBatch } from '../../storage/segment/batch-records.ts'
-import type { FetchedPartition } from './partition-fetch.ts'
+import { assert } from '../../../common/assert.ts'
+import { baseOffset, COMPRESSION_MASK, isControl, lastOffset } from '../../../protocol/records/batch.ts'
+import { readBatchHeader } from '../../../protocol/records/batch-header.ts'
+import { rebuildBatch } from '../../../protocol/records/builder.ts'
+import { decodeRecords } from '../../../protocol/records/record.ts'
+import { batchPayload } from '../../../protocol/records/record-set.ts'
+import { wholeBatch } from '../../../storage/segment/batch-records.ts'
+import type { FetchedPartition } from '../../fetch/partition-fetch.ts'
 
 /** A batch is decoded on the event loop for each of its records. */
 const PAYLOAD_BYTES_MAX = 8 * 1024 * 1024

@@ -6,65 +6,108 @@
  * includes the first one whatever its size (KIP-74). If there is no memory for that batch, the fetch waits for it as it would for records.
  *
  * A partition whose records are being loaded from tiered storage is empty in this attempt, and wakes the fetch when they arrive.
- * A gateway reads the partitions that it does not lead through `forwarding/fetch-forwarder.ts`.
+ * It knows nothing of the client. Its `FetchStage` turns the result into a response.
  */
 
-import { assert } from '../../../common/assert.ts'
-import type { MetadataImage } from '../../../coordination/metadata/image/image.ts'
-import { INCLUDES_DELAYED } from '../../../protocol/delayed-records.ts'
-import { errorCode } from '../../../protocol/errors.ts'
+import { assert } from '../../common/assert.ts'
+import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
+import { INCLUDES_DELAYED } from '../../protocol/delayed-records.ts'
+import { errorCode } from '../../protocol/errors.ts'
 import {
   allowedBytesTag,
   type ForwardedRead,
-  neededBytesTag,
-  readForwardedClient,
   readForwardedRead,
-} from '../../../protocol/extensions/forwarding-tags.ts'
-import type { FetchRequest, FetchResponseInput } from '../../../protocol/messages/fetch.ts'
-import { BATCH_HEADER_BYTES } from '../../../protocol/records/batch.ts'
-import type { Timer } from '../../../runtime/clock.ts'
-import { limits } from '../../../runtime/limits.ts'
-import type { BatchClaim } from '../../../storage/log/read/oversized-batches.ts'
-import type { OversizedBatchGate } from '../../../storage/log/read/read-outcome.ts'
-import { type ClientNeeds, requestNeeds } from '../../clients/client-profile.ts'
-import { fetchResponseTopics } from '../../fetch/fetch-response.ts'
-import type { FetchContext, FetchSession, FetchTarget } from '../../fetch/fetch-sessions.ts'
-import { withFirstRecord } from '../../fetch/first-record.ts'
-import { isBelowLogStart, skipEmptyBatches, skipToLogStart } from '../../fetch/missed-records.ts'
+} from '../../protocol/extensions/forwarding-tags.ts'
+import type { FetchRequest } from '../../protocol/messages/fetch.ts'
+import { BATCH_HEADER_BYTES } from '../../protocol/records/batch.ts'
+import type { Timer } from '../../runtime/clock.ts'
+import { limits } from '../../runtime/limits.ts'
+import type { World } from '../../runtime/world.ts'
+import type { BatchClaim } from '../../storage/log/read/oversized-batches.ts'
+import type { OversizedBatchGate } from '../../storage/log/read/read-outcome.ts'
+import type { Settings } from '../config/settings.ts'
+import type { Partition } from '../partitions/partition.ts'
+import type { PartitionRegistry } from '../partitions/partition-registry.ts'
+import type { PartitionWatcher } from '../partitions/partition-watchers.ts'
+import type { Call } from '../requests/call.ts'
+import { type FetchTarget, FIRST_VERSION_WITH_TOPIC_IDS } from './fetch-sessions.ts'
 import {
   emptyPart,
   type FetchedPartition,
   type FetchOutcome,
   type FetchParams,
   fetchPartitions,
-} from '../../fetch/partition-fetch.ts'
-import { preferredReplicaFor } from '../../fetch/preferred-replica.ts'
-import { type QuietPartitions, quietPartitionsOf } from '../../fetch/quiet-partitions.ts'
-import {
-  type FetchForwarder,
-  fetchForwarderFor,
-  type WaitingFetch,
-} from '../../forwarding/fetch-forwarder.ts'
-import type { Partition } from '../../partitions/partition.ts'
-import type { PartitionWatcher } from '../../partitions/partition-watchers.ts'
-import { type Permissions, unrestricted } from '../../security/authorizer.ts'
-import { topicDenialCode } from '../common/access.ts'
-import { CurrentLeaders } from '../common/current-leaders.ts'
-import type { Call } from '../common/handler.ts'
-import { decompressFetch, needsDecompression } from './decompress-fetch.ts'
+} from './partition-fetch.ts'
+import { preferredReplicaFor } from './preferred-replica.ts'
+import type { QuietPartitions } from './quiet-partitions.ts'
 
 /** Minimum interval between reads for a delayed consumer fetch with a large `min_bytes`. */
 const FETCH_RECHECK_MS = 10
 
-export type OpenContext = Exclude<FetchContext, { kind: 'error' }>
-
 const READ_COMMITTED = 1
 /** From this version a consumer sends its rack and accepts reading from a follower (KIP-392). */
 const FIRST_VERSION_WITH_RACK = 11
-export const FIRST_VERSION_WITH_TOPIC_IDS = 13
-/** From this version a response can carry leader hints (KIP-951). */
-const FIRST_VERSION_WITH_LEADERS = 16
-export const NO_SESSION = 0
+
+interface Services {
+  readonly world: Pick<World, 'clock'>
+  readonly config: { readonly nodeId: number }
+  readonly settings: Settings
+  readonly quorum: { readonly image: MetadataImage }
+  readonly partitions: PartitionRegistry
+  readonly controllerLease: { holds(nowMs: number, sessionMs: number): boolean }
+}
+
+type FetchCall = Pick<Call<never, Services>, 'apiVersion' | 'connection' | 'broker'>
+
+/** The consumer's fetch that is in flight. */
+export interface WaitingFetch {
+  readonly request: Pick<FetchRequest, 'minBytes' | 'maxWaitMs' | 'isolationLevel' | 'rackId' | 'replicaId'>
+  readonly startMs: number
+  wake(): void
+}
+
+/** Also reads the partitions that other brokers lead (`forwarding/fetch-forwarder.ts`). */
+export interface GatewayReader {
+  read(
+    fetch: WaitingFetch,
+    targets: readonly FetchTarget[],
+    bounds: FetchParams,
+    onRead: (outcome: FetchOutcome) => void,
+  ): void
+  /** The part of the missing bytes that this broker's own logs must gain before the next read. */
+  shareOf(missingBytes: number): number
+  onResponded(outcome: FetchOutcome): void
+}
+
+export interface FetchOptions {
+  /** Null if the consumer sees the true leaders. */
+  readonly gateway: GatewayReader | null
+  /** Null if every read must have all partitions. */
+  readonly quiet: QuietPartitions | null
+  /** Returns an error code unless the client may read the topic. Null if it may read all topics. */
+  readonly topicError: ((target: FetchTarget) => number) | null
+  /** The request comes from the consumer's gateway. */
+  readonly isForwarded: boolean
+  /** The stage does not look into the records, so they may stay in their file. */
+  readonly acceptsRegions: boolean
+}
+
+export interface FetchResult {
+  readonly parts: readonly FetchedPartition[]
+  /** A partition may have failed because another broker leads it. */
+  readonly mayLackLeader: boolean
+  /** The size of a batch for which the consumer's gateway must reserve more memory, or 0. */
+  readonly neededBytes: number
+  /** Call when the records have been sent. */
+  readonly release: () => void
+}
+
+export interface FetchStage {
+  /** Converts the records that are about to be sent, and releases `stored`. Returns null if they stay as they are. */
+  convert(stored: FetchOutcome, maxBytes: number, gate: OversizedBatchGate): Promise<FetchOutcome> | null
+  /** Called once. */
+  respond(result: FetchResult): void
+}
 
 /** The state of a partition when the fetch was parked. */
 interface WatchedPartition {
@@ -79,25 +122,6 @@ interface WatchedPartition {
   readonly leaderEpoch: number
   /** The handle for `PartitionWatchers.remove`. */
   readonly slot: number
-}
-
-/**
- * The returned function runs at every read, so revoking a permission also affects open sessions and parked fetches.
- * Consecutive partitions of a topic share one decision while the metadata image is unchanged.
- */
-function topicAuthorizer(
-  { broker: { quorum } }: Call<never>,
-  permissions: Permissions,
-): (target: FetchTarget) => number {
-  let last: { readonly target: FetchTarget; readonly image: MetadataImage; readonly code: number } | null =
-    null
-  return (target) => {
-    const { topic: name, topicId } = target
-    const { image } = quorum
-    if (last?.image !== image || last.target.topic !== name || last.target.topicId !== topicId)
-      last = { target, image, code: topicDenialCode(permissions, 'READ', { name, topicId }, image) }
-    return last.code
-  }
 }
 
 /** Whether the response is empty only because tiered or repaired records have not arrived yet. */
@@ -122,23 +146,20 @@ export class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatc
   readonly request: FetchRequest
   readonly startMs: number
   readonly #deadlineMs: number
-  readonly #call: Call<FetchResponseInput>
-  readonly #context: OpenContext
+  readonly #call: FetchCall
+  readonly #stage: FetchStage
   readonly #targets: readonly FetchTarget[]
   readonly #bounds: FetchParams
   /** The request's limit. The memory budget may grant less. */
   readonly #maxBytes: number
   readonly #minBytes: number
-  readonly #forwarder: FetchForwarder | null
-  /** The request comes from the consumer's gateway. */
+  readonly #gateway: GatewayReader | null
   readonly #isForwarded: boolean
   readonly #forwardedRead: ForwardedRead | null
   /** The memory that the consumer's gateway has for the response. */
   readonly #allowedBytes: number
   /** The largest batch that exceeded it. The gateway must learn of that at once, to reserve more. */
   #neededBytes = 0
-  readonly #needs: ClientNeeds
-  /** Null if every read must have all partitions. */
   readonly #quiet: QuietPartitions | null
   readonly #watched = new Map<Partition, WatchedPartition>()
   /** Null until the fetch meets an oversized batch. */
@@ -155,22 +176,21 @@ export class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatc
   #isDone = false
 
   constructor(
-    call: Call<FetchResponseInput>,
+    call: FetchCall,
     request: FetchRequest,
-    context: OpenContext,
-    permissions: Permissions,
+    targets: readonly FetchTarget[],
+    stage: FetchStage,
+    options: FetchOptions,
   ) {
     this.request = request
     this.#call = call
-    this.#forwarder = fetchForwarderFor(call)
-    this.#isForwarded = readForwardedClient('Fetch', request) !== null
+    this.#stage = stage
+    this.#gateway = options.gateway
+    this.#isForwarded = options.isForwarded
     this.#forwardedRead = readForwardedRead(request)
     this.#allowedBytes = allowedBytesTag.read(request) || Number.POSITIVE_INFINITY
-    this.#needs = requestNeeds('Fetch', call)
-    const isSparse = this.#needs.sparseFetches && context.session === null && !call.connection.closed
-    this.#quiet = isSparse ? quietPartitionsOf(call.connection) : null
-    this.#context = context
-    this.#targets = context.targets
+    this.#quiet = options.quiet
+    this.#targets = targets
     this.#minBytes = request.minBytes
     const allowedBytes = Math.min(
       limits.fetchResponseBytesMax,
@@ -185,7 +205,7 @@ export class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatc
       byTopicId: call.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS,
       acceptsRegions:
         call.connection.sendsRegions &&
-        !this.#needs.plainBatches &&
+        options.acceptsRegions &&
         !call.broker.settings.boolean('log.read.verify.enable'),
       gate: this,
       atLeastOneBatch: this.#forwardedRead?.atLeastOneBatch,
@@ -193,7 +213,7 @@ export class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatc
         kind: 'consumer',
         acceptsFollowers: call.apiVersion >= FIRST_VERSION_WITH_RACK && !this.#isForwarded,
         preferredReplica: preferredReplicaFor(call.broker, request.rackId),
-        topicError: permissions === unrestricted ? null : topicAuthorizer(call, permissions),
+        topicError: options.topicError,
         holdsLease: () => {
           const { controllerLease, settings, world } = call.broker
           return controllerLease.holds(
@@ -229,17 +249,15 @@ export class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatc
     }
     const onRead = (stored: FetchOutcome): void => {
       this.#quiet?.onRead(stored.parts)
-      // `min_bytes` counts stored bytes, so that a fetch decompresses only what it is about to send.
+      // `min_bytes` counts stored bytes, so that a fetch converts only what it is about to send.
       const waitMs = this.#waitMs(stored, reservedBytes)
-      if (waitMs > 0 || !this.#needs.plainBatches || !needsDecompression(stored)) finish(stored, waitMs)
+      const converting = waitMs > 0 ? null : this.#stage.convert(stored, reservedBytes, this)
+      if (converting === null) finish(stored, waitMs)
       // The fetch waits after all if it is refused the memory for its first batch.
-      else
-        void decompressFetch(this.#call, stored, reservedBytes, this).then((outcome) =>
-          finish(outcome, this.#waitMs(stored, reservedBytes)),
-        )
+      else void converting.then((outcome) => finish(outcome, this.#waitMs(stored, reservedBytes)))
     }
-    if (this.#forwarder === null) fetchPartitions(broker.partitions, targets, this.#bounds, onRead)
-    else this.#forwarder.read(this, targets, this.#bounds, onRead)
+    if (this.#gateway === null) fetchPartitions(broker.partitions, targets, this.#bounds, onRead)
+    else this.#gateway.read(this, targets, this.#bounds, onRead)
   }
 
   #selectTargets(): readonly FetchTarget[] {
@@ -335,7 +353,7 @@ export class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatc
 
   #park(outcome: FetchOutcome, leftMs: number): void {
     const missingBytes = this.#minBytes - outcome.sizeBytes
-    this.#missingBytes = this.#forwarder?.shareOf(missingBytes) ?? missingBytes
+    this.#missingBytes = this.#gateway?.shareOf(missingBytes) ?? missingBytes
     outcome.release()
     const clock = this.#call.broker.world.clock
     this.#unsubscribeClose ??= this.#call.connection.onClosed(() => this.wake())
@@ -395,104 +413,18 @@ export class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatc
     this.#timer?.cancel()
     this.#unsubscribeClose?.()
     this.#unsubscribeNextRequest?.()
-    this.#forwarder?.onResponded(outcome)
-    const { session } = this.#context
-    const all = withRemoteFailures(outcome).map((part) =>
-      isBelowLogStart(part) ? this.#afterMissing(part) : this.#afterEmptyBatches(this.#isolated(part)),
-    )
-    const parts = session === null ? all : this.#partsForSession(session, all)
-    this.#count(parts)
+    this.#gateway?.onResponded(outcome)
 
-    const { apiVersion } = this.#call
-    const leaders =
-      outcome.mustRespondNow && apiVersion >= FIRST_VERSION_WITH_LEADERS
-        ? new CurrentLeaders(this.#call)
-        : null
-    const responses = fetchResponseTopics(parts, apiVersion, leaders)
     const claim = this.#claim
     claim?.stopWaiting()
-    this.#call.reply(
-      {
-        throttleTimeMs: 0,
-        errorCode: 0,
-        sessionId: session?.id ?? NO_SESSION,
-        responses,
-        nodeEndpoints: leaders?.endpoints,
-        ...neededBytesTag.write(this.#neededBytes),
+    this.#stage.respond({
+      parts: withRemoteFailures(outcome),
+      mayLackLeader: outcome.mustRespondNow,
+      neededBytes: this.#neededBytes,
+      release() {
+        outcome.release()
+        claim?.release()
       },
-      claim === null
-        ? outcome.release
-        : () => {
-            outcome.release()
-            claim.release()
-          },
-    )
-  }
-
-  /** Only a client that fetches on demand shows by its next fetch whether it has handled a record. */
-  #isolated(part: FetchedPartition): FetchedPartition {
-    const { broker, connection, clientId } = this.#call
-    if (!this.#needs.fetchesOnDemand || this.#isForwarded || part.sizeBytes === 0) return part
-    const topic = part.partition?.topic ?? part.target.topic
-    return broker.refetches.isIsolated(connection, clientId ?? '', topic, part) ? withFirstRecord(part) : part
-  }
-
-  #afterEmptyBatches(part: FetchedPartition): FetchedPartition {
-    return this.#needs.skipMarkers ? skipEmptyBatches(part, this.#call.broker.world.clock.wallMs()) : part
-  }
-
-  #afterMissing(part: FetchedPartition): FetchedPartition {
-    // The gateway knows the client.
-    if (this.#isForwarded) return part
-    const { broker, clientId, connection } = this.#call
-    const topic = part.partition?.topic ?? part.target.topic
-    broker.missedRecords.onMissed(topic, part, clientId ?? '', connection.socket.remoteAddress)
-    // A marker causes no commit. If no record follows it, the group's offset would stay behind and show a lag.
-    if (this.#needs.skipMarkers && part.logStartOffset !== part.highWatermark)
-      return skipToLogStart(part, broker.world.clock.wallMs())
-    broker.logStartResets.onMissed(connection, topic, part)
-    return emptyPart(part.target, part.errorCode)
-  }
-
-  #count(parts: readonly FetchedPartition[]): void {
-    const { broker, connection, clientId } = this.#call
-    // The gateway counts what it delivers.
-    if (connection.closed || this.#isForwarded) return
-    const readBytes = new Map<string, number>()
-    for (const part of parts) {
-      const { partition, target, sizeBytes, errorCode: code } = part
-      const topic = partition?.topic ?? target.topic
-      if (sizeBytes > 0) {
-        readBytes.set(topic, (readBytes.get(topic) ?? 0) + sizeBytes)
-        broker.refetches.onDelivered(connection, clientId ?? '', topic, part, this.#needs.fetchesOnDemand)
-      }
-      broker.traffic.onFetched(topic, target.topicId, sizeBytes, code !== 0)
-      broker.usage.onFetched(topic, connection.principal, sizeBytes)
-    }
-    const kind = broker.gateway.hidesLeadersFrom('Fetch', this.#call) ? 'gatewayReads' : 'directReads'
-    for (const [topic, sizeBytes] of readBytes) broker.work.count(kind, topic, '', sizeBytes)
-  }
-
-  /** An incremental response includes only the partitions that changed. */
-  #partsForSession(session: FetchSession, parts: readonly FetchedPartition[]): readonly FetchedPartition[] {
-    const { fetchSessions } = this.#call.broker
-    return parts.filter((part) => {
-      const { target } = part
-      const highWatermark = BigInt(part.highWatermark)
-      const logStartOffset = BigInt(part.logStartOffset)
-      const hasChanged =
-        target.mustRespond ||
-        part.sizeBytes > 0 ||
-        part.errorCode !== 0 ||
-        part.divergingEpoch !== null ||
-        part.preferredReadReplica >= 0 ||
-        highWatermark !== target.lastHighWatermark ||
-        logStartOffset !== target.lastLogStartOffset
-      target.lastHighWatermark = highWatermark
-      target.lastLogStartOffset = logStartOffset
-      target.mustRespond = part.errorCode !== 0
-      fetchSessions.onResponded(session, target, part.sizeBytes > 0)
-      return hasChanged || this.#context.kind === 'full'
     })
   }
 }
