@@ -98,6 +98,7 @@ export class Partition implements LogListener {
   #follower: FollowerListener | null = null
   readonly #followerLogStarts = new FollowerLogStarts()
   readonly #writtenAcks = new PendingAcks()
+  readonly #replicatedAcks = new PendingAcks()
   readonly #committedAcks = new PendingAcks()
 
   constructor(log: PartitionLog, options: PartitionOptions<Partition>) {
@@ -291,14 +292,22 @@ export class Partition implements LogListener {
     else this.#committedAcks.add(ack)
   }
 
-  /** Like `whenCommitted`, but also succeeds when every member of an ISR that `acksOneError` accepts has the records (acks=1). */
-  whenReplicated({ endOffset, settle }: PendingAck): void {
-    const onIsrReached = (code: number): void =>
-      settle(code === errorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND && this.acksOneError === 0 ? 0 : code)
-    const ack = { endOffset, settle: onIsrReached }
-    const isAhead = this.#leader !== null && endOffset > this.#leader.isrEndOffset
-    if (isAhead && this.acksOneError === 0) this.#committedAcks.add(ack)
-    else this.whenCommitted(ack)
+  /** Settles when every electable replica has the records, in an ISR that `acksOneError` accepts (acks=1). */
+  whenReplicated(ack: PendingAck): void {
+    if (this.#leader === null) ack.settle(errorCode.NOT_LEADER_OR_FOLLOWER)
+    else this.#replicatedAcks.add(ack)
+    this.#settleReplicatedAcks()
+  }
+
+  #settleReplicatedAcks(): void {
+    const leader = this.#leader
+    if (leader === null || this.#replicatedAcks.size === 0) return
+    this.#replicatedAcks.completeUpTo(leader.isrEndOffset)
+    if (this.#replicatedAcks.size === 0 || leader.appendError === 0) return
+
+    if (leader.lacksOneReplicaAtMost)
+      for (const effect of leader.receive({ type: 'acks-one-waiting' })) this.#execute(effect)
+    else this.#replicatedAcks.failFrom(-1, errorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND)
   }
 
   /** Applies a committed partition change. A new leader epoch fails the pending acks. */
@@ -483,7 +492,7 @@ export class Partition implements LogListener {
     this.#receive({ type: 'rolled-back', endOffset: this.#log.logEndOffset })
     // Remove all affected acks before failing any. An error response lets the client's next request append at the same
     // offsets.
-    const failed = [...this.#writtenAcks.takeFrom(fromOffset), ...this.#committedAcks.takeFrom(fromOffset)]
+    const failed = this.#takeAcksFrom(fromOffset)
     for (const ack of failed) ack.settle(code)
     this.#follower?.onAppendRolledBack()
     // The rolled-back records may have been the only ones of this epoch.
@@ -560,6 +569,7 @@ export class Partition implements LogListener {
   #receive(event: LeaderEvent): void {
     if (this.#leader === null) return
     for (const effect of this.#leader.receive(event)) this.#execute(effect)
+    this.#settleReplicatedAcks()
   }
 
   #execute(effect: LeaderEffect): void {
@@ -585,9 +595,12 @@ export class Partition implements LogListener {
     }
   }
 
+  #takeAcksFrom(offset: number): PendingAck[] {
+    return [this.#writtenAcks, this.#replicatedAcks, this.#committedAcks].flatMap((acks) => acks.takeFrom(offset))
+  }
+
   #failAll(code: number): void {
-    this.#writtenAcks.failFrom(-1, code)
-    this.#committedAcks.failFrom(-1, code)
+    for (const ack of this.#takeAcksFrom(-1)) ack.settle(code)
     this.watchers.notifyAdvanced()
   }
 }

@@ -5,6 +5,9 @@
  * from the proposal on (KIP-497). Acks complete only by the high watermark of their own epoch, and fail when
  * that epoch ends. The high watermark does not advance while the ISR is below its minimum (KIP-966). With one
  * replica it equals the persisted offset.
+ *
+ * Every electable replica has every acknowledged record. So an ISR below its minimum acknowledges acks=1 only after the controller has
+ * removed the eligible leader replicas, which would lack those records.
  */
 
 import { assert } from '../../common/assert.ts'
@@ -87,6 +90,8 @@ export type LeaderEvent =
       readonly settings?: LeaderSettings
       readonly nowMs: number
     }
+  /** An acks=1 write waits for `isrEndOffset`, and the ISR is below its minimum. */
+  | { readonly type: 'acks-one-waiting' }
   /** The controller definitively rejected the proposed ISR. */
   | { readonly type: 'isr-rejected' }
   /** The epochs of the active brokers. Only these may join the ISR. */
@@ -100,7 +105,7 @@ export interface IsrMember {
   readonly brokerEpoch: bigint
 }
 
-export type IsrChangeReason = 'caught-up' | 'lagging' | 'silent' | 'lost-records'
+export type IsrChangeReason = 'caught-up' | 'lagging' | 'silent' | 'lost-records' | 'acks-one'
 
 export type LeaderEffect =
   | { readonly type: 'advance-high-watermark'; readonly offset: number }
@@ -114,7 +119,7 @@ export type LeaderEffect =
       readonly leaderEpoch: number
       readonly partitionEpoch: number
       readonly isr: readonly IsrMember[]
-      /** Followers that lack committed records and must not be elected. */
+      /** Followers that must not be elected, because they lack acknowledged records or are about to. */
       readonly lost: readonly number[]
       readonly reason: IsrChangeReason
     }
@@ -249,7 +254,11 @@ export class PartitionLeader {
     )
   }
 
-  /** Every member of the ISR has the records below this offset. It exceeds the high watermark if too small an ISR accepts acks=1. */
+  get #eligibleReplicas(): readonly number[] {
+    return this.#partition.eligibleLeaderReplicas ?? []
+  }
+
+  /** Every electable replica has the records below this offset. It exceeds the high watermark if too small an ISR accepts acks=1. */
   get isrEndOffset(): number {
     return Math.max(this.#highWatermark, this.#isrEndOffset)
   }
@@ -271,6 +280,8 @@ export class PartitionLeader {
         return this.#maybeAdvanceHighWatermark()
       case 'partition-committed':
         return this.#onPartitionCommitted(event)
+      case 'acks-one-waiting':
+        return this.#maybeRemoveEligible()
       case 'isr-rejected':
         this.#proposed = null
         this.#wasRejected = true
@@ -319,7 +330,7 @@ export class PartitionLeader {
     // A leader commits the records of earlier epochs all at once, when every member has synced this epoch (`log-position.ts`).
     if (lowest <= this.#highWatermark || lowest < this.#epochStartOffset) return this.#maybeRemoveSilent()
     if (!this.#hasMinIsr()) {
-      if (this.lacksOneReplicaAtMost) this.#isrEndOffset = Math.max(this.#isrEndOffset, lowest)
+      if (this.lacksOneReplicaAtMost && this.#eligibleReplicas.length === 0) this.#isrEndOffset = Math.max(this.#isrEndOffset, lowest)
       // Consumers must not see records that the eligible leader replicas may lack (KIP-966). Producers get an
       // error.
       return [
@@ -333,6 +344,21 @@ export class PartitionLeader {
       { type: 'complete-acks', offset: lowest, errorCode: 0 },
       ...this.#maybeRemoveSilent(),
     ]
+  }
+
+  /**
+   * Without this, two planned stops lose records:
+   *
+   * 1. Of two replicas with a minimum ISR of 2, the follower stops. It stays eligible, because nothing commits without it.
+   * 2. The leader acknowledges acks=1, and stops.
+   * 3. The follower starts and is elected, and the old leader truncates to its log.
+   *
+   * It is done on demand, so that a topic which gets only acks=all keeps its second electable replica.
+   */
+  #maybeRemoveEligible(): readonly LeaderEffect[] {
+    const mayPropose = this.#proposed === null && !this.#wasRejected && !this.#hasEnded
+    if (!mayPropose || this.#eligibleReplicas.length === 0) return NO_EFFECTS
+    return this.#propose(this.#partition.isr, 'acks-one', this.#eligibleReplicas)
   }
 
   /**

@@ -62,6 +62,31 @@ describe.each([
   )
 
   it.each([
+    { replicas: [1, 5], insyncMin: 2 },
+    { replicas: [1, 5, 6], insyncMin: 3 },
+  ])(
+    'does not elect the one of $replicas that has missed a write, with a minimum ISR of $insyncMin',
+    async ({ replicas, insyncMin }) => {
+      const { simulation, send, kill, run, read, partitions } = await start(replicas, {
+        'min.insync.replicas': `${insyncMin}`,
+      })
+      await kill(5)
+      expect(partitions(TOPIC)[0].eligibleLeaderReplicas).toEqual([5])
+      expect(await send('<missed>')).toBe(1)
+
+      for (const id of replicas) simulation.node(id).kill()
+      await simulation.pass(10_000)
+      await run(simulation.node(5).start())
+      await simulation.pass(20_000)
+      expect(partitions(TOPIC)[0].leader).toBe(-1)
+
+      await simulation.start()
+      await simulation.pass(10_000)
+      expect(await read()).toEqual(['first', '<missed>'])
+    },
+  )
+
+  it.each([
     [{}, 'NOT_ENOUGH_REPLICAS'],
     [LEADER_ACKS, 1],
   ])('with %j, gets %s when two of three replicas are down', async (configs, result) => {

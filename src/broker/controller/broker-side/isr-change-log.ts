@@ -22,6 +22,7 @@ const REASONS: Readonly<Record<IsrChangeReason, Reason>> = {
   lagging: ['follower-lagging', 'the follower lagged for longer than replica.lag.time.max.ms'],
   silent: ['follower-silent', 'the follower sent no fetch within replica.silence.timeout.ms'],
   'lost-records': ['follower-lost-records', 'the follower has lost committed records'],
+  'acks-one': ['replica-removed', 'the leader accepts acks=1 without the follower'],
 }
 
 /** Explains a change that the leader did not propose. */
