@@ -24,6 +24,7 @@ export const PRIVATE_TAGS = {
   fetchPartition: { persistedOffset: 10_001, retired: 10_002, logReport: 10_003 },
   fetchResponse: { neededBytes: 10_006 },
   fetchResponsePartition: { purgeMark: 10_001, restart: 10_002, epochReached: 10_003, arrivals: 10_004 },
+  offsetForLeaderEpochPartition: { highWatermark: 10_001 },
   listOffsetsRequest: { dueOnly: 10_010 },
 
   joinGroupRequest: { startsAtOnce: 10_001 },

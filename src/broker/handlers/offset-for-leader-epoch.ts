@@ -1,7 +1,7 @@
 /**
  * OffsetForLeaderEpoch (23), versions 2–4: the end offset of a leader epoch, with which a reader detects log
  * divergence (KIP-101, KIP-320). The current epoch ends at the high watermark for a consumer, and at the log
- * end offset for a replica.
+ * end offset for a replica. A replica also gets the high watermark, with which a former leader completes its writes (`moved-acks.ts`).
  */
 
 import { CLUSTER_NAME } from '../../coordination/acls/acl.ts'
@@ -10,6 +10,9 @@ import {
   type OffsetForLeaderEpochResponseInput,
   offsetForLeaderEpoch,
 } from '../../protocol/messages/offset-for-leader-epoch.ts'
+import { PRIVATE_TAGS } from '../../protocol/private-tags.ts'
+import { writeTaggedInt64 } from '../../protocol/tagged-int64.ts'
+import { epochOutcomeAt } from '../partitions/moved-acks.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { denialCode, dependsOn, needsEach, publicAccess } from './common/access.ts'
 import { errorResponses } from './common/error-responses.ts'
@@ -35,7 +38,16 @@ function endOf(
   if (leaderEpoch === partition.leaderEpoch && !isReplica)
     return { errorCode: 0, partition: index, leaderEpoch, endOffset: BigInt(log.highWatermark) }
   const end = log.endOffsetForLeaderEpoch(leaderEpoch)
-  return { errorCode: 0, partition: index, leaderEpoch: end.leaderEpoch, endOffset: BigInt(end.endOffset) }
+  const found = {
+    errorCode: 0,
+    partition: index,
+    leaderEpoch: end.leaderEpoch,
+    endOffset: BigInt(end.endOffset),
+  }
+  const outcome = isReplica ? epochOutcomeAt(partition, { currentLeaderEpoch, leaderEpoch }) : null
+  if (outcome?.kind !== 'ended') return found
+  const tag = PRIVATE_TAGS.offsetForLeaderEpochPartition.highWatermark
+  return { ...found, _unknownTaggedFields: writeTaggedInt64(tag, outcome.highWatermark) }
 }
 
 const access: AccessTo<typeof offsetForLeaderEpoch> = dependsOn((_request, permissions) =>

@@ -9,7 +9,7 @@
 import { type Hosts, NO_HOSTS } from '../../common/hosts.ts'
 import type { PartitionWait } from '../../common/reports/leader-wait.ts'
 import { backupStateOf, NO_BACKUP } from '../../coordination/backup/backup-state.ts'
-import { impairmentsOf, NO_IMPAIRMENTS } from '../../coordination/health/impairments.ts'
+import { impairmentsOf, NO_IMPAIRMENTS, replicaImpairment } from '../../coordination/health/impairments.ts'
 import { TIERING_FEATURE } from '../../coordination/metadata/features.ts'
 import { hostsOf } from '../../coordination/metadata/hosts.ts'
 import type { MetadataDelta } from '../../coordination/metadata/image/delta.ts'
@@ -36,6 +36,7 @@ import type { DueClock } from './due-timer.ts'
 import type { SyncedEpochStore } from './epoch-sync.ts'
 import { LeaderReplication } from './leader-replication.ts'
 import { readLogReport } from './log-report.ts'
+import { type EpochOutcome, type EpochQuery, epochOutcomeAt, MovedAcks } from './moved-acks.ts'
 import { Partition } from './partition.ts'
 import { noController, type PartitionController } from './partition-controller.ts'
 import { noFollowing, type ReplicaFollowing } from './replica-following.ts'
@@ -126,6 +127,7 @@ export class PartitionRegistry {
   #tick: Timer | null = null
   #stopped = false
   readonly #gauges: ReplicationGauges
+  readonly #movedAcks: MovedAcks
   readonly #remoteRecords = (): RemoteRecords | null => this.remote
 
   constructor(
@@ -147,6 +149,23 @@ export class PartitionRegistry {
     this.#settings = settings
     this.#clock = clock
     this.#gauges = new ReplicationGauges(metrics, this)
+    this.#movedAcks = new MovedAcks(clock, {
+      assignmentOf: (topicId, index) => this.#image?.topics.get(topicId)?.partitions.get(index),
+      query: (leader, query) => this.#queryEpoch(leader, query),
+    })
+  }
+
+  async #queryEpoch(leader: number, query: EpochQuery): Promise<EpochOutcome> {
+    if (leader !== this.#nodeId) return await this.#cluster.following.queryEpoch(leader, query)
+    const partition = this.byName(query.topic, query.partition)
+    return typeof partition === 'number' ? { kind: 'unknown' } : epochOutcomeAt(partition, query)
+  }
+
+  /** Resolves when the writes that this broker has appended so far have their results. */
+  async whenAcknowledged(): Promise<void> {
+    const led = [...this.#replicated].filter(({ isLeader }) => isLeader)
+    await Promise.all(led.map((partition) => partition.whenAcknowledged()))
+    await this.#movedAcks.whenSettled()
   }
 
   /**
@@ -361,6 +380,8 @@ export class PartitionRegistry {
     existed: boolean,
   ): void {
     const known = this.#byId.get(topicId)?.partitions.get(index)
+    if (known?.isLeader && this.#isPlannedMove(known, assigned))
+      this.#movedAcks.add(known, known.takeMovableAcks())
     if (!assigned.replicas.includes(this.#nodeId)) {
       this.#unplaced.delete(`${topicName}\0${index}`)
       if (known === undefined) return
@@ -385,6 +406,14 @@ export class PartitionRegistry {
     partition.onAssignmentChanged(assigned, settings, this.#clock.monotonicMs())
     if (known !== undefined && partition.isLeader) this.#gauges.recordIsrChange(isrBefore, assigned.isr)
     if (assigned.leader !== this.#nodeId) following.follow(partition, assigned.leader, assigned.leaderEpoch)
+  }
+
+  /** A leader that was deposed for a fault may not reach its successor, and its clients must turn to that one at once. */
+  #isPlannedMove({ assigned: before }: Partition, after: PartitionImage): boolean {
+    if (after.leaderEpoch <= before.leaderEpoch || after.leader < 0) return false
+    const broker = this.#image?.brokers.get(this.#nodeId)
+    const isServing = broker !== undefined && (!broker.fenced || broker.inControlledShutdown)
+    return isServing && replicaImpairment(this.#impairments, after, this.#nodeId) === undefined
   }
 
   #open(

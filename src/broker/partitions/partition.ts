@@ -2,8 +2,8 @@
  * One partition on this broker: its log, its replication role and the requests that wait on it.
  *
  * The metadata image decides who leads. Each leader epoch gets its own `PartitionLeader`. Pending acks fail
- * when the epoch ends, because the next leader may truncate their records. `LeaderReadiness` decides when an
- * elected replica starts to lead, and a follower changes its log through `FollowerLog`.
+ * when the epoch ends, because the next leader may truncate their records, unless `MovedAcks` has taken them over. `LeaderReadiness`
+ * decides when an elected replica starts to lead, and a follower changes its log through `FollowerLog`.
  */
 
 import { assert } from '../../common/assert.ts'
@@ -100,6 +100,7 @@ export class Partition implements LogListener {
   readonly #writtenAcks = new PendingAcks()
   readonly #replicatedAcks = new PendingAcks()
   readonly #committedAcks = new PendingAcks()
+  readonly #ackQueues = [this.#writtenAcks, this.#replicatedAcks, this.#committedAcks]
 
   constructor(log: PartitionLog, options: PartitionOptions<Partition>) {
     this.topic = log.topic
@@ -308,6 +309,24 @@ export class Partition implements LogListener {
     if (leader.lacksOneReplicaAtMost)
       for (const effect of leader.receive({ type: 'acks-one-waiting' })) this.#execute(effect)
     else this.#replicatedAcks.failFrom(-1, errorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND)
+  }
+
+  /** Resolves when the writes that wait for followers now have their results. */
+  async whenAcknowledged(): Promise<void> {
+    const { promise: replicated, resolve: onReplicated } = Promise.withResolvers<number>()
+    this.whenReplicated({ endOffset: this.#replicatedAcks.lastEndOffset, settle: onReplicated })
+    await new Promise((settle) =>
+      this.whenCommitted({ endOffset: this.#committedAcks.lastEndOffset, settle }),
+    )
+    await replicated
+  }
+
+  /** Removes the acks that can be completed after this leader epoch. An ack for records of an earlier epoch is a retry's, which repeats nothing. */
+  takeMovableAcks(): PendingAck[] {
+    const epochStartOffset = this.#leader?.epochStartOffset ?? Number.POSITIVE_INFINITY
+    return this.#ackQueues.flatMap((acks) =>
+      acks.take(({ endOffset, outlivesEpoch }) => outlivesEpoch === true && endOffset > epochStartOffset),
+    )
   }
 
   /** Applies a committed partition change. A new leader epoch fails the pending acks. */
@@ -596,7 +615,7 @@ export class Partition implements LogListener {
   }
 
   #takeAcksFrom(offset: number): PendingAck[] {
-    return [this.#writtenAcks, this.#replicatedAcks, this.#committedAcks].flatMap((acks) => acks.takeFrom(offset))
+    return this.#ackQueues.flatMap((acks) => acks.takeFrom(offset))
   }
 
   #failAll(code: number): void {

@@ -1,13 +1,15 @@
 /**
  * Produce requests that wait for an offset: the leader's written offset, or the high watermark.
  *
- * Acks complete in offset order. A rollback fails those above its offset, and a new leader epoch fails all of
+ * Acks complete in offset order. A rollback fails those above its offset, and a new leader epoch ends all of
  * them. The request owns the timeout.
  */
 import { assert } from '../../common/assert.ts'
 export interface PendingAck {
   /** One past the last offset of the request's records. */
   readonly endOffset: number
+  /** The caller would repeat the records after an error, so a planned leader change must find out whether they are stored. */
+  readonly outlivesEpoch?: boolean
   /** Called once, with 0 or an error code. */
   readonly settle: (errorCode: number) => void
 }
@@ -19,6 +21,11 @@ export class PendingAcks {
 
   get size(): number {
     return this.#waiting.length - this.#head
+  }
+
+  /** 0 if no ack waits. */
+  get lastEndOffset(): number {
+    return this.size === 0 ? 0 : (this.#waiting.at(-1) as PendingAck).endOffset
   }
 
   add(ack: PendingAck): void {
@@ -46,11 +53,16 @@ export class PendingAcks {
 
   /** Removes the acks that end after `fromOffset`. The caller must settle them. */
   takeFrom(fromOffset: number): readonly PendingAck[] {
+    return this.take(({ endOffset }) => endOffset > fromOffset)
+  }
+
+  /** Removes the matching acks. The caller must settle them. */
+  take(matches: (ack: PendingAck) => boolean): readonly PendingAck[] {
     const taken: PendingAck[] = []
     const kept: PendingAck[] = []
     for (let index = this.#head; index < this.#waiting.length; index++) {
       const ack = this.#waiting[index] as PendingAck
-      if (ack.endOffset > fromOffset) taken.push(ack)
+      if (matches(ack)) taken.push(ack)
       else kept.push(ack)
     }
     this.#waiting = kept

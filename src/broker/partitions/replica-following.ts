@@ -4,6 +4,7 @@
  * The registry calls it while it applies a metadata image, in the order of the changes.
  */
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
+import type { EpochOutcome, EpochQuery } from './moved-acks.ts'
 import type { Partition } from './partition.ts'
 
 export interface ReplicaFollowing {
@@ -13,6 +14,7 @@ export interface ReplicaFollowing {
   unfollow(partition: Partition): void
   /** Called after all changes of an image. Leader endpoints may have changed, and new fetchers may start. */
   onImageApplied(image: MetadataImage): void
+  queryEpoch(leader: number, query: EpochQuery): Promise<EpochOutcome>
 }
 
 /** For a standalone node, and for tests. */
@@ -20,4 +22,5 @@ export const noFollowing: ReplicaFollowing = {
   follow() {},
   unfollow() {},
   onImageApplied() {},
+  queryEpoch: () => Promise.resolve({ kind: 'unknown' }),
 }

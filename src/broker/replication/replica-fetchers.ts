@@ -2,13 +2,16 @@
  * Assigns each followed partition to a fetcher for its leader. A fetcher exists as long as it has partitions.
  */
 
-import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
+import { emptyImage, type MetadataImage } from '../../coordination/metadata/image/image.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 import { SlabPool } from '../network/slab-pool.ts'
+import type { EpochOutcome, EpochQuery } from '../partitions/moved-acks.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { ReplicaFollowing } from '../partitions/replica-following.ts'
+import type { BrokerChannel } from '../peers/broker-channel.ts'
 import { interBrokerEndpoint } from '../peers/inter-broker-endpoint.ts'
+import { createEpochChannel } from './epoch-queries.ts'
 import type { FetcherEnvironment } from './fetcher-environment.ts'
 import { FollowedPartition, type FollowedPartitionListener } from './followed-partition.ts'
 import { FollowerThrottle } from './follower-throttle.ts'
@@ -27,11 +30,14 @@ export class ReplicaFetchers implements ReplicaFollowing, FollowedPartitionListe
   readonly #slabs = new SlabPool()
   /** The sequence number of the last fetch, across all fetchers. */
   #sequence = 0
+  readonly #epochChannel: BrokerChannel<EpochQuery, EpochOutcome>
+  #image: MetadataImage = emptyImage
   #tick: Timer | null = null
   #stopped = false
 
   constructor(environment: FetcherEnvironment) {
     this.#environment = environment
+    this.#epochChannel = createEpochChannel(environment, this.#slabs, () => this.#image)
     this.#throttle = new FollowerThrottle(environment)
     this.#metrics = new ReplicationMetrics(environment.metrics, {
       maxLag: () => this.maxLag,
@@ -80,8 +86,16 @@ export class ReplicaFetchers implements ReplicaFollowing, FollowedPartitionListe
     followed.close()
   }
 
+  async queryEpoch(leader: number, query: EpochQuery): Promise<EpochOutcome> {
+    // The first request may meet a connection that the leader has closed as idle.
+    const send = (): Promise<EpochOutcome | null> => this.#epochChannel.send(leader, query)
+    return (await send()) ?? (await send()) ?? { kind: 'unknown' }
+  }
+
   onImageApplied(image: MetadataImage): void {
     if (this.#stopped) return
+    this.#image = image
+    this.#epochChannel.follow(image)
     this.#throttle.applyConfigs(image)
     for (const [key, fetcher] of this.#fetchers) {
       if (fetcher.size > 0) {
@@ -110,6 +124,7 @@ export class ReplicaFetchers implements ReplicaFollowing, FollowedPartitionListe
   stop(): void {
     this.#stopped = true
     this.#tick?.cancel()
+    this.#epochChannel.close()
     for (const fetcher of this.#fetchers.values()) fetcher.stop()
     for (const followed of this.#followed.values()) followed.close()
     this.#fetchers.clear()

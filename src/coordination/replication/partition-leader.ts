@@ -330,7 +330,8 @@ export class PartitionLeader {
     // A leader commits the records of earlier epochs all at once, when every member has synced this epoch (`log-position.ts`).
     if (lowest <= this.#highWatermark || lowest < this.#epochStartOffset) return this.#maybeRemoveSilent()
     if (!this.#hasMinIsr()) {
-      if (this.lacksOneReplicaAtMost && this.#eligibleReplicas.length === 0) this.#isrEndOffset = Math.max(this.#isrEndOffset, lowest)
+      if (this.lacksOneReplicaAtMost && this.#eligibleReplicas.length === 0)
+        this.#isrEndOffset = Math.max(this.#isrEndOffset, lowest)
       // Consumers must not see records that the eligible leader replicas may lack (KIP-966). Producers get an
       // error.
       return [

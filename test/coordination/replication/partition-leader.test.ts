@@ -136,14 +136,20 @@ describe('min.insync.replicas', () => {
   it('below the minimum, acknowledges acks=1 only once no other replica is eligible', () => {
     const short = { replicas: [1, 2], isr: [1] }
     const machine = leader({ ...short, eligibleLeaderReplicas: [2] })
-    expect(machine.receive(persisted(10))).not.toContainEqual(expect.objectContaining({ type: 'propose-isr' }))
+    expect(machine.receive(persisted(10))).not.toContainEqual(
+      expect.objectContaining({ type: 'propose-isr' }),
+    )
     expect(machine.receive({ type: 'acks-one-waiting' })).toMatchObject([
       { type: 'propose-isr', isr: [{ brokerId: 1 }], lost: [2] },
     ])
     expect(machine.receive({ type: 'acks-one-waiting' })).toEqual([])
     expect(machine.isrEndOffset).toBe(0)
 
-    machine.receive({ type: 'partition-committed', partition: partition({ ...short, partitionEpoch: 8 }), nowMs: 0 })
+    machine.receive({
+      type: 'partition-committed',
+      partition: partition({ ...short, partitionEpoch: 8 }),
+      nowMs: 0,
+    })
     expect(machine.isrEndOffset).toBe(10)
   })
 

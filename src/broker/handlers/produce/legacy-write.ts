@@ -84,6 +84,10 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
     return this.reusesSequences || this.origin.call.connection.view === 'shared'
   }
 
+  protected override get isRetriedByClient(): boolean {
+    return this.origin.producer === null && this.origin.partitionsAwaitingRetry === null
+  }
+
   /** Takes over what the forwarding broker knows of the write. */
   readForwardingTags(data: TopicData['partitionData'][number]): void {
     const { world, legacyProducers } = this.origin.call.broker

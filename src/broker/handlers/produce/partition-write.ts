@@ -104,6 +104,11 @@ export class PartitionWrite<Origin extends WriteRequest = WriteRequest> {
     return this.records.length
   }
 
+  /** Otherwise a broker retries the write at the next leader, in order and without repeating it. */
+  protected get isRetriedByClient(): boolean {
+    return true
+  }
+
   append(): void {
     const { broker, apiVersion } = this.origin.call
     const partition =
@@ -369,6 +374,7 @@ export class PartitionWrite<Origin extends WriteRequest = WriteRequest> {
 
     const ack: PendingAck = {
       endOffset: lastOffset + 1,
+      outlivesEpoch: this.isRetriedByClient,
       settle: (code) => {
         if (this.#ack !== ack) return
         this.#ack = null
