@@ -121,6 +121,7 @@ const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
     'network',
     'partitions',
     'quorum',
+    'security',
     'clients',
     'config',
   ],

@@ -32,6 +32,7 @@ export const PRIVATE_TAGS = {
   assignmentRequest: { usesStarts: 10_002 },
   deleteShareGroupStatePartition: { stateEpoch: 10_001 },
 
+  describeHealthResponse: { appliedOffset: 10_001, accessChecksum: 10_002 },
   describeClusterBroker: { hostId: 10_001 },
   describeLogDirsPartition: { remoteBytes: 10_001 },
   /** In both directions. */

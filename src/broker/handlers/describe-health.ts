@@ -11,6 +11,7 @@ import type { Input } from '../../protocol/schema/field.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { HealthReport } from '../controller/cluster-health.ts'
 import type { ControllerCommand } from '../controller/commands/command.ts'
+import { accessStateOf, writeAccessState } from '../security/access-state.ts'
 import { dependsOn, needsNamedRight, publicAccess } from './common/access.ts'
 import { type AccessTo, continueAfter, serve } from './common/handler.ts'
 
@@ -95,17 +96,20 @@ const access: AccessTo<typeof describeHealth> = dependsOn(({ isQuorumOnly }) =>
 )
 
 export const describeHealthHandler = serve(describeHealth, access, (request, call, permissions) => {
-  const { health, config, controller } = call.broker
+  const { health, config, controller, quorum } = call.broker
   const reply = (response: Response = responseOf(config.nodeId, health.report())): void =>
     call.reply(listing(response, (topic) => permissions.allows('DESCRIBE', 'Topic', topic)))
   if (request.isQuorumOnly)
-    call.reply(
-      quorumResponse(
+    call.reply({
+      ...quorumResponse(
         config.nodeId,
         health.quorumProblem(),
         permissions.allows('DESCRIBE', 'Cluster', CLUSTER_NAME),
       ),
-    )
+      _unknownTaggedFields: permissions.allows('CLUSTER_ACTION', 'Cluster', CLUSTER_NAME)
+        ? writeAccessState(accessStateOf(quorum))
+        : [],
+    })
   else if (!health.isStale) reply()
   else
     continueAfter(

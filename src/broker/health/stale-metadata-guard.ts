@@ -16,6 +16,7 @@ import { describeHealth } from '../../protocol/extensions/describe-health.ts'
 import { apiVersions } from '../../protocol/messages/api-versions.ts'
 import { describeLogDirs } from '../../protocol/messages/describe-log-dirs.ts'
 import { describeQuorum } from '../../protocol/messages/describe-quorum.ts'
+import { findCoordinator } from '../../protocol/messages/find-coordinator.ts'
 import { type ProduceRequest, produce } from '../../protocol/messages/produce.ts'
 import { saslAuthenticate } from '../../protocol/messages/sasl-authenticate.ts'
 import { saslHandshake } from '../../protocol/messages/sasl-handshake.ts'
@@ -123,6 +124,9 @@ export class StaleMetadataGuard implements RequestInterceptor {
   }
 
   #isServedWhileCutOff(request: unknown, { api, connection }: RequestContext): boolean {
+    // A kafkajs consumer stops for good if no broker completes this request.
+    if (api.key === findCoordinator.key) return true
+
     const { partitions, world } = this.#sources
     // A consumer at the end of a log gets no error, and a client that waits for a producer id gets only retriable ones.
     // Neither would try another broker.

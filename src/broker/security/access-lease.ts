@@ -1,19 +1,21 @@
 /**
- * Ends the access of logged-in clients while a broker has no contact with the controller.
+ * Ends the access of logged-in clients on a broker that may have missed the deletion of a user, token or ACL.
  *
- * Such a broker does not learn of deleted users, tokens and ACLs. It cannot tell whether the others have moved on or are down,
- * so it assumes the first. It closes connections, because clients retry only after that.
+ * Contact with the controller renews the lease. Without one, the other brokers can (`health/access-confirmations.ts`), so a missing
+ * controller stops no application.
  *
- * It still completes a login and serves Metadata, and closes the connection at any other request. A kafkajs consumer stops for good if
- * its login is cut short, and a new client needs the list of the other brokers.
+ * After the lease has lapsed, requests get an error that clients retry. The broker still completes a login, and describes the cluster
+ * and its health. A kafkajs consumer stops for good if its login or its search for a coordinator fails, a new client needs the list of the
+ * other brokers, and a user needs the reason.
  *
  * Operators keep their access: the node's own config names them, and they must be able to repair the cluster.
  */
 
-import { apiVersions } from '../../protocol/messages/api-versions.ts'
-import { metadata } from '../../protocol/messages/metadata.ts'
-import { saslAuthenticate } from '../../protocol/messages/sasl-authenticate.ts'
-import { saslHandshake } from '../../protocol/messages/sasl-handshake.ts'
+import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
+import { errorCode } from '../../protocol/errors.ts'
+import { describeHealth } from '../../protocol/extensions/describe-health.ts'
+import type { ProduceRequest } from '../../protocol/messages/produce.ts'
+import type { Api } from '../../protocol/schema/message.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { Log } from '../../runtime/log.ts'
@@ -23,16 +25,35 @@ import type { LoggedInConnection } from './open-logins.ts'
 
 /** Several elections fit into this time. */
 const LEASE_MS_MIN = 10_000
-const REASON = 'this broker cannot confirm its login without the controller'
-const ALWAYS_SERVED: ReadonlySet<number> = new Set(
-  [apiVersions, saslHandshake, saslAuthenticate, metadata].map(({ key }) => key),
-)
+const REASON = 'neither the controller nor most brokers confirm that its users and ACLs are current'
+const ALWAYS_SERVED: ReadonlySet<string> = new Set([
+  'ApiVersions',
+  'SaslHandshake',
+  'SaslAuthenticate',
+  'Metadata',
+  'FindCoordinator',
+  'DescribeCluster',
+  'DescribeHealth',
+])
+const AT_LEADER = /^(Produce|Fetch|ListOffsets|OffsetForLeaderEpoch|DeleteRecords)$/
+const AT_COORDINATOR = /Heartbeat$|^(Join|Sync|Leave)Group$|^Offset(Commit|Fetch)$|Txn|^InitProducerId$/
+
+/** The first two make a client look for another broker. */
+function retriableErrorOf({ name }: Api): number {
+  if (AT_LEADER.test(name)) return errorCode.NOT_LEADER_OR_FOLLOWER
+  return AT_COORDINATOR.test(name) ? errorCode.NOT_COORDINATOR : errorCode.REQUEST_TIMED_OUT
+}
+
+/** Whether the broker's metadata was known to be current within `withinMs`. */
+type Confirmation = (nowMs: number, withinMs: number) => boolean
 
 type Connection = Pick<LoggedInConnection, 'principal' | 'sasl' | 'socket' | 'close'>
 
 interface GuardedCall {
-  readonly api: { readonly key: number }
+  readonly api: Api
+  readonly apiVersion: number
   readonly connection: Connection
+  reply(response: unknown): void
   disconnect(reason: string): void
 }
 
@@ -40,6 +61,9 @@ export interface LeaseSources {
   readonly clock: Pick<Clock, 'monotonicMs'>
   readonly log: Log
   readonly authorizer: Pick<Authorizer, 'isEnabled' | 'isSuperUserOrNode'>
+  readonly image: () => MetadataImage
+  /** Returns null for an API that has no error response. */
+  readonly errorResponse: (api: Api, request: unknown, code: number, apiVersion: number) => unknown
   /** The SCRAM user with which this broker logs in to the others, if it does. */
   readonly brokerUser: string | null
   /** `broker.session.timeout.ms` */
@@ -58,12 +82,13 @@ export class AccessLease {
     this.#sources = sources
   }
 
-  /** Call every `volumeTickMs`. `hasContact` says whether the metadata was current within the given time. */
-  check(hasContact: (nowMs: number, withinMs: number) => boolean, connections: Iterable<Connection>): void {
+  /** Call every `volumeTickMs`. `byBrokers` sends requests, so it is called only when they are needed. */
+  check(byController: Confirmation, byBrokers: Confirmation, connections: Iterable<Connection>): void {
     const { clock, sessionMs } = this.#sources
     const nowMs = clock.monotonicMs()
     // A controller that steps down forgets its last contact, so the lease keeps its own time.
-    const isConfirmed = hasContact(nowMs, sessionMs())
+    const isConfirmed =
+      byController(nowMs, sessionMs()) || this.#hasNothingToRevoke || byBrokers(nowMs, sessionMs())
     if (isConfirmed || this.#confirmedMs === null) this.#confirmedMs = nowMs
     this.#failedChecks = isConfirmed ? 0 : this.#failedChecks + 1
     if (isConfirmed) this.#hasWarned = false
@@ -76,19 +101,37 @@ export class AccessLease {
       for (const connection of connections) if (this.#hasEnded(connection)) connection.close(REASON)
   }
 
+  get #hasNothingToRevoke(): boolean {
+    const { scramUsers, delegationTokens } = this.#sources.image()
+    return !this.#sources.authorizer.isEnabled && scramUsers.size + delegationTokens.size === 0
+  }
+
   /** As an interceptor of requests. */
-  onRequest(_request: unknown, call: GuardedCall): boolean {
-    if (!this.#hasLapsed || ALWAYS_SERVED.has(call.api.key) || !this.#hasEnded(call.connection)) return true
-    call.disconnect(REASON)
+  onRequest(request: unknown, call: GuardedCall): boolean {
+    const { api, apiVersion, connection } = call
+    if (!this.#hasLapsed || ALWAYS_SERVED.has(api.name) || !this.#hasEnded(connection)) return true
+
+    const expectsResponse = api.name !== 'Produce' || (request as ProduceRequest).acks !== 0
+    const response = expectsResponse
+      ? this.#sources.errorResponse(api, request, retriableErrorOf(api), apiVersion)
+      : null
+    if (response === null) call.disconnect(REASON)
+    else call.reply(response)
     return false
+  }
+
+  /** Adds the reason to the health that the CLI and the console show. */
+  onResponse(body: unknown, { api }: Pick<GuardedCall, 'api'>): unknown {
+    if (!this.#hasLapsed || api.key !== describeHealth.key) return body
+    const health = body as { readonly quorumProblem?: string | null }
+    const refusal = `This broker refuses all logins but those of super users: ${REASON}.`
+    return { ...health, quorumProblem: health.quorumProblem ? `${health.quorumProblem} ${refusal}` : refusal }
   }
 
   #hasEnded(connection: Connection): boolean {
     if (!this.#hasLapsed || !this.#isRevocable(connection)) return false
     if (!this.#hasWarned)
-      this.#sources.log.warn(
-        'Refusing all clients but super users and nodes: this broker has no contact with the controller',
-      )
+      this.#sources.log.warn(`This broker refuses all clients but super users and nodes: ${REASON}`)
     this.#hasWarned = true
     return true
   }

@@ -7,6 +7,7 @@ import { ClusterHealth } from '../../controller/cluster-health.ts'
 import type { Controller } from '../../controller/controller.ts'
 import { anyErrorResponse } from '../../handlers/any-error-response.ts'
 import type { BrokerServices } from '../../handlers/common/services.ts'
+import { AccessConfirmations, type ConfirmationServices } from '../../health/access-confirmations.ts'
 import { DirectoryAssignments } from '../../health/directory-assignments.ts'
 import { FencedProducers } from '../../health/fenced-producers.ts'
 import { HealthMonitor } from '../../health/health-monitor.ts'
@@ -42,7 +43,8 @@ export function assembleHealth(
   services: () => Pick<
     BrokerServices,
     'gateway' | 'legacyProducers' | 'repairs' | 'groups' | 'transactions' | 'shares'
-  >,
+  > &
+    ConfirmationServices,
 ): HealthParts {
   const { nodeId } = config
   const selfCheck = new SelfCheck({
@@ -63,6 +65,7 @@ export function assembleHealth(
   })
   const producers = new FencedProducers(services, anyErrorResponse)
   const coordinators = () => [services().groups, services().transactions, services().shares]
+  const confirmations = new AccessConfirmations(services)
   const node = new NodeHealth({
     nodeId,
     clock: world.clock,
@@ -84,6 +87,7 @@ export function assembleHealth(
     checkAccess: (connections) =>
       security.access.check(
         (nowMs, withinMs) => lease.holds(nowMs, withinMs) || majority.wasFollowed(nowMs, withinMs),
+        (nowMs, withinMs) => confirmations.check(nowMs, withinMs),
         connections,
       ),
     assignments: new DirectoryAssignments(nodeId, storage.manager, controller),

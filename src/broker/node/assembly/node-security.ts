@@ -7,6 +7,7 @@ import { authenticate } from '../../../security/sasl/authenticate.ts'
 import { type SecurityProtocol, usesTls } from '../../../security/security-protocol.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Settings } from '../../config/settings.ts'
+import { anyErrorResponse } from '../../handlers/any-error-response.ts'
 import type { ListenerSecurity } from '../../network/acceptor.ts'
 import { AccessLease } from '../../security/access-lease.ts'
 import type { AuditLog } from '../../security/audit-log.ts'
@@ -74,6 +75,8 @@ export async function openSecurity(context: SecurityContext): Promise<NodeSecuri
     clock: world.clock,
     log: world.log,
     authorizer,
+    image,
+    errorResponse: anyErrorResponse,
     brokerUser: logins.brokerUser,
     sessionMs: () => settings.number('broker.session.timeout.ms'),
   })
