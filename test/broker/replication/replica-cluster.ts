@@ -354,9 +354,10 @@ export class ReplicaCluster {
   /** Accepts the pending proposals whose epochs are current, and rejects the others. */
   decide(): void {
     for (let next = this.proposals.shift(); next !== undefined; next = this.proposals.shift()) {
-      const { partitionEpoch, leaderEpoch } = this.assigned(next.partition)
+      const { partitionEpoch, leaderEpoch, leader } = this.assigned(next.partition)
+      const isr = next.isr.map(({ brokerId }) => brokerId)
       if (next.partitionEpoch !== partitionEpoch || next.leaderEpoch !== leaderEpoch) next.onRejected(6)
-      else this.#change(next.partition, { isr: next.isr.map(({ brokerId }) => brokerId) })
+      else this.#change(next.partition, isr.includes(leader) ? { isr } : { isr, leader: isr[0] })
     }
   }
 
