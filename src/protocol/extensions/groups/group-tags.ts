@@ -38,7 +38,7 @@ export const startOffsetTag: OffsetTag = offsetTag(PRIVATE_TAGS.offsetCommitReco
 export const startPolicyTag: CountTag = countTag(PRIVATE_TAGS.offsetCommitRecord.startPolicy)
 
 /** Of an OffsetCommit with a start offset: 1 if the group has read on without a commit. */
-export const commitlessTag: CountTag = countTag(10_006)
+export const commitlessTag: CountTag = countTag(PRIVATE_TAGS.offsetCommitRecord.commitless)
 
 /** Of an OffsetCommit that skipped records: the first of them. */
 export const skippedFromTag: OffsetTag = offsetTag(PRIVATE_TAGS.offsetCommitRecord.skippedFrom)
