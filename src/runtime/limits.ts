@@ -316,7 +316,7 @@ export const limits = {
   followerContactMs: 1_500,
   /** The lowest bandwidth assumed for a response to a follower. */
   followerBytesPerMsMin: 50 * KiB,
-  /** How long a legacy producer's write waits out a retriable error. The short time is for a leaving broker, and for clients other than kafkajs. */
+  /** How long a forwardable write waits out a retriable error. The short time is for a leaving broker, and for clients other than kafkajs. */
   forwardWaitMsMax: 15_000,
   forwardWaitMsShort: 3_000,
   /** Back-off of a forwarded request. */

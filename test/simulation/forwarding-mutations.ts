@@ -2,21 +2,21 @@
 export const forwardingMutations = [
   {
     name: 'a forwarded write is acknowledged at a position that its new leader lacks',
-    file: 'src/broker/handlers/produce/legacy-write.ts',
+    file: 'src/broker/handlers/produce/forwardable-write.ts',
     from: '    const isStored =\n',
     to: '    const isStored = endOffset >= 0 ||\n',
     invariant: 'acks to kafkajs are true',
   },
   {
     name: 'a stopping broker stores a request that crosses the close',
-    file: 'src/broker/forwarding/legacy-producers.ts',
+    file: 'src/broker/forwarding/producer-connections.ts',
     from: '(this.isRefusing || !connection.canRespond)',
     to: 'false',
     invariant: 'resolved sends of kafkajs are kept',
   },
   {
     name: 'a reused sequence is out of order',
-    file: 'src/broker/handlers/produce/legacy-write.ts',
+    file: 'src/broker/handlers/produce/sequenced-write.ts',
     from: 'if (entry === undefined) return null',
     to: 'if (entry === undefined || this.reusesSequences) return null',
     invariant: 'kafkajs producers survive faults',

@@ -9,7 +9,9 @@
  *
  * A partition is empty while its leader cannot be reached, because kafkajs would discard the whole response and rebalance.
  */
+
 import { assert } from '../../common/assert.ts'
+import { LAST_FORWARDED_FETCH_VERSION } from '../../coordination/client-profile.ts'
 import { topicByName } from '../../coordination/metadata/image/image.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import type { Timer } from '../../runtime/clock.ts'
@@ -76,12 +78,10 @@ interface FetchCall {
   readonly broker: ForwarderServices
 }
 
-const LAST_FORWARDED_VERSION = 11
-
 /** Returns null if the consumer sees the true leaders. */
 export function fetchForwarderFor(call: FetchCall): FetchForwarder | null {
   const { apiVersion, connection, broker } = call
-  if (connection.closed || apiVersion > LAST_FORWARDED_VERSION || !broker.gateway.serves(connection))
+  if (connection.closed || apiVersion > LAST_FORWARDED_FETCH_VERSION || !broker.gateway.serves(connection))
     return null
 
   const { forwarders } = broker.gateway

@@ -1,4 +1,6 @@
 /** This broker's part in the gateway view, which `coordination/metadata/describe/gateway.ts` defines. */
+
+import { type ProfiledApi, requestNeeds } from '../../coordination/client-profile.ts'
 import {
   chooseGateway,
   withDistinctAddresses,
@@ -8,7 +10,6 @@ import {
 import { type GatewayTable, NO_GATEWAY, recordedTable } from '../../coordination/metadata/gateway-table.ts'
 import { isActive } from '../../coordination/metadata/partitions/new-partition.ts'
 import type { MetadataRequest, MetadataResponseInput } from '../../protocol/messages/metadata.ts'
-import { type ProfiledApi, requestNeeds } from '../clients/client-profile.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
 import type { ChannelServices } from '../peers/broker-channel.ts'
 import type { FetchForwarder } from './fetch-forwarder.ts'

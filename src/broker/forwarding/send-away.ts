@@ -1,20 +1,20 @@
 /**
  * Sends the kafkajs clients of a stopping broker to other gateways, so that no send is repeated. The broker responds to each
- * request that it stores, and stores none after it has closed the connection (`LegacyProducers.refuses`).
+ * request that it stores, and stores none after it has closed the connection (`ProducerConnections.refuses`).
  *
  * It prefers to close a connection in a pause. Refusing an idempotent producer's queued sends can leave a gap in its sequence
  * numbers, which delays its next send (`maySkipSequences`).
  */
 
+import { connectionNeeds } from '../../coordination/client-profile.ts'
 import { isActive } from '../../coordination/metadata/partitions/new-partition.ts'
 import { pause } from '../../runtime/scheduling/waiting.ts'
-import { connectionNeeds } from '../clients/client-profile.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
 import type { Listeners } from '../network/listeners.ts'
 import type { ChannelServices } from '../peers/broker-channel.ts'
 import type { Gateway } from './gateway.ts'
-import type { LegacyProducer } from './legacy-producer.ts'
-import type { LegacyProducers } from './legacy-producers.ts'
+import type { ProducerConnection } from './producer-connection.ts'
+import type { ProducerConnections } from './producer-connections.ts'
 import type { Router } from './router.ts'
 
 const POLL_MS = 5
@@ -32,10 +32,10 @@ const WRITE_WAIT_MS = 15_000
 interface StoppingServices extends ChannelServices {
   readonly router: Router
   readonly gateway: Gateway
-  readonly legacyProducers: LegacyProducers
+  readonly producerConnections: ProducerConnections
 }
 
-function mayLookUp({ transactionMs }: LegacyProducer, nowMs: number): boolean {
+function mayLookUp({ transactionMs }: ProducerConnection, nowMs: number): boolean {
   return nowMs - transactionMs < LOOKUP_WAIT_MS
 }
 
@@ -46,12 +46,12 @@ function mayLookUp({ transactionMs }: LegacyProducer, nowMs: number): boolean {
  * its next write (`handlers/routing/admission.ts`), or until it has paused for so long that no request is likely to cross the close.
  */
 export function sendSharedClientsAway(
-  { world, gateway, legacyProducers }: StoppingServices,
+  { world, gateway, producerConnections }: StoppingServices,
   connections: Iterable<ClientConnection>,
 ): void {
   gateway.isStopping = true
   for (const connection of connections) {
-    const producer = legacyProducers.find(connection)
+    const producer = producerConnections.find(connection)
     const isInTransaction = producer !== undefined && mayLookUp(producer, world.clock.monotonicMs())
     if (connection.view === 'shared' && !isInTransaction) connection.halfClose()
   }
@@ -59,7 +59,7 @@ export function sendSharedClientsAway(
 
 /** Call when the broker has handed over its partitions, and so is no client's gateway. */
 export async function sendGatewayClientsAway(
-  { world: { clock }, quorum, config, router, legacyProducers: producers }: StoppingServices,
+  { world: { clock }, quorum, config, router, producerConnections: producers }: StoppingServices,
   listeners: Pick<Listeners, 'stopListening' | 'connections'>,
 ): Promise<void> {
   const hasSuccessor = (): boolean =>
@@ -68,7 +68,7 @@ export async function sendGatewayClientsAway(
     const endMs = clock.monotonicMs() + msMax
     while (!isDone() && clock.monotonicMs() < endMs && hasSuccessor()) await pause(clock, POLL_MS)
   }
-  const open = (): LegacyProducer[] =>
+  const open = (): ProducerConnection[] =>
     producers.all.filter(({ connection }) => connectionNeeds(connection).gateway && connection.canRespond)
 
   producers.onLeaving()
@@ -83,7 +83,7 @@ export async function sendGatewayClientsAway(
     return open().length === 0
   })
   producers.isRefusing = true
-  // `LegacyProducers.redirectsLookup` makes such a producer disconnect.
+  // `ProducerConnections.redirectsLookup` makes such a producer disconnect.
   await until(LOOKUP_WAIT_MS, () => !open().some((producer) => mayLookUp(producer, clock.monotonicMs())))
 
   // A connection that has not produced yet may have its first request on the way.

@@ -7,6 +7,7 @@
  * gets REBOOTSTRAP_REQUIRED (version 5, KIP-1242).
  */
 
+import { connectionNeeds } from '../../coordination/client-profile.ts'
 import { javaHashCode } from '../../coordination/coordinator-partition.ts'
 import { KRAFT_VERSION, supportedFeatures } from '../../coordination/metadata/features.ts'
 import { errorCode } from '../../protocol/errors.ts'
@@ -14,7 +15,6 @@ import { readNamedNode, writeIncarnations, writeNamedNode } from '../../protocol
 import { isExtension, SHARED_BROKER_ID } from '../../protocol/extensions/index.ts'
 import { type ApiVersionsResponseInput, apiVersions } from '../../protocol/messages/api-versions.ts'
 import type { UnknownTaggedField } from '../../protocol/schema/field.ts'
-import { connectionNeeds } from '../clients/client-profile.ts'
 import type { SupportedApi } from '../requests/call.ts'
 import { publicAccess } from './common/access.ts'
 import { type Call, serve } from './common/handler.ts'

@@ -7,6 +7,7 @@
  */
 
 import { CLUSTER_NAME } from '../../coordination/acls/acl.ts'
+import { requestNeeds } from '../../coordination/client-profile.ts'
 import {
   coordinatorKind,
   FIRST_VERSION_WITH_MANY_KEYS,
@@ -21,7 +22,6 @@ import {
   type FindCoordinatorResponseInput,
   findCoordinator,
 } from '../../protocol/messages/find-coordinator.ts'
-import { requestNeeds } from '../clients/client-profile.ts'
 import { TRANSACTIONS_TOPIC } from '../coordinators/transactions/add-partitions.ts'
 import { TRANSACTIONS_DISABLED } from '../coordinators/transactions/transaction-coordinators.ts'
 import type { Permissions } from '../security/authorizer.ts'
@@ -88,7 +88,7 @@ export const findCoordinatorHandler = serve(findCoordinator, access, (request, c
     const isRedirected =
       topic === TRANSACTIONS_TOPIC &&
       requestNeeds('FindCoordinator', call).lookupRedirect &&
-      broker.legacyProducers.redirectsLookup(call.connection)
+      broker.producerConnections.redirectsLookup(call.connection)
     const response = (): FindCoordinatorResponseInput => {
       const found = find(broker.quorum.image, request, apiVersion, endpointView(call))
       return isRedirected && !found.errorCode ? { ...found, nodeId: UNKNOWN_NODE_ID } : found

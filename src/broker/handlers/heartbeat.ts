@@ -1,7 +1,7 @@
 /** Heartbeat (12), versions 0–4: renews a member's session and reports whether the group is rebalancing. */
 
+import { requestNeeds } from '../../coordination/client-profile.ts'
 import { heartbeat } from '../../protocol/messages/heartbeat.ts'
-import { requestNeeds } from '../clients/client-profile.ts'
 import { replyBody } from '../coordinators/groups/group-coordinators.ts'
 import { clientOf } from '../requests/call.ts'
 import { needsGroup } from './common/access.ts'

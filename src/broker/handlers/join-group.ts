@@ -3,6 +3,7 @@
  * completes.
  */
 
+import { requestNeeds } from '../../coordination/client-profile.ts'
 import { joinGroupError } from '../../coordination/groups/responses.ts'
 import { startsAtOnceTag } from '../../protocol/extensions/groups/group-tags.ts'
 import {
@@ -10,7 +11,6 @@ import {
   type JoinGroupResponseInput,
   joinGroup,
 } from '../../protocol/messages/join-group.ts'
-import { requestNeeds } from '../clients/client-profile.ts'
 import { replyBody } from '../coordinators/groups/group-coordinators.ts'
 import { clientOf } from '../requests/call.ts'
 import { needsGroup } from './common/access.ts'

@@ -7,6 +7,7 @@
  * of all partitions (`describe/gateway.ts`).
  */
 
+import { connectionNeeds } from '../../coordination/client-profile.ts'
 import {
   describeMetadata,
   requestsAllTopics,
@@ -21,7 +22,6 @@ import {
   metadata,
 } from '../../protocol/messages/metadata.ts'
 import { ZERO_UUID } from '../../protocol/uuid.ts'
-import { connectionNeeds } from '../clients/client-profile.ts'
 import type { Permissions } from '../security/authorizer.ts'
 import { checkedByHandler } from './common/access.ts'
 import { createMissingTopics, offsetsTopic, type TopicSpec } from './common/auto-topic-creation.ts'

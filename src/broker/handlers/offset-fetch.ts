@@ -6,6 +6,7 @@
  * that a crash could lose.
  */
 
+import { connectionNeeds, requestNeeds } from '../../coordination/client-profile.ts'
 import {
   fetchOffsets,
   fetchOffsetsError,
@@ -18,7 +19,6 @@ import {
 import { errorCode } from '../../protocol/errors.ts'
 import { type OffsetFetchResponseInput, offsetFetch } from '../../protocol/messages/offset-fetch.ts'
 import { ZERO_UUID } from '../../protocol/uuid.ts'
-import { connectionNeeds, requestNeeds } from '../clients/client-profile.ts'
 import type { Permissions } from '../security/authorizer.ts'
 import { checkedByHandler, denialCode, topicDenialCode } from './common/access.ts'
 import { type Call, serve } from './common/handler.ts'

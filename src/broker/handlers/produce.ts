@@ -110,7 +110,7 @@ export const produceHandler = serve(
       return
     }
     // Without a response there is no retry that could drop records.
-    const refusal = request.acks === ACKS_NONE ? 0 : call.broker.legacyProducers.checkDirect(call)
+    const refusal = request.acks === ACKS_NONE ? 0 : call.broker.producerConnections.checkDirect(call)
     new DelayedProduce(call, request).start((topic) => authorizeTopic(topic, call, permissions) || refusal)
   },
   { advertised: { min: 0, max: produce.versions.max }, forwardingDenial: errorResponses.Produce },

@@ -3,12 +3,12 @@
  * assignment.
  */
 
+import { requestNeeds } from '../../coordination/client-profile.ts'
 import type { GroupReply } from '../../coordination/groups/decision.ts'
 import { syncGroupError } from '../../coordination/groups/responses.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { usesStartsTag } from '../../protocol/extensions/groups/group-tags.ts'
 import { syncGroup } from '../../protocol/messages/sync-group.ts'
-import { requestNeeds } from '../clients/client-profile.ts'
 import { replyBody } from '../coordinators/groups/group-coordinators.ts'
 import { clientOf } from '../requests/call.ts'
 import { needsGroup } from './common/access.ts'

@@ -4,6 +4,11 @@
  * It forwards their writes to brokers that authorize them again. Lookups get an error, after which kafkajs tries another broker.
  */
 
+import {
+  connectionNeeds,
+  LAST_FORWARDED_PRODUCE_VERSION,
+  LAST_FORWARDED_TRANSACTION_VERSION,
+} from '../../coordination/client-profile.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { addOffsetsToTxn } from '../../protocol/messages/add-offsets-to-txn.ts'
 import { addPartitionsToTxn } from '../../protocol/messages/add-partitions-to-txn.ts'
@@ -12,13 +17,8 @@ import { findCoordinator } from '../../protocol/messages/find-coordinator.ts'
 import { type MetadataRequest, metadata } from '../../protocol/messages/metadata.ts'
 import { type ProduceRequest, produce } from '../../protocol/messages/produce.ts'
 import { txnOffsetCommit } from '../../protocol/messages/txn-offset-commit.ts'
-import { connectionNeeds } from '../clients/client-profile.ts'
 import type { Gateway } from '../forwarding/gateway.ts'
-import {
-  LAST_LEGACY_PRODUCE_VERSION,
-  LAST_LEGACY_TRANSACTION_VERSION,
-  type LegacyProducers,
-} from '../forwarding/legacy-producers.ts'
+import type { ProducerConnections } from '../forwarding/producer-connections.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
 import type { Call } from '../requests/call.ts'
 import type { ErrorResponseOf } from '../requests/dispatcher.ts'
@@ -27,15 +27,15 @@ import type { RequestContext } from '../requests/interceptor.ts'
 export type MetadataState = 'current' | 'fenced' | 'cut-off'
 
 const LAST_FORWARDED_VERSIONS: ReadonlyMap<number, number> = new Map([
-  [produce.key, LAST_LEGACY_PRODUCE_VERSION],
+  [produce.key, LAST_FORWARDED_PRODUCE_VERSION],
   ...[addPartitionsToTxn, addOffsetsToTxn, txnOffsetCommit, endTxn].map(
-    ({ key }) => [key, LAST_LEGACY_TRANSACTION_VERSION] as const,
+    ({ key }) => [key, LAST_FORWARDED_TRANSACTION_VERSION] as const,
   ),
 ])
 
 interface Services {
   readonly gateway: Gateway
-  readonly legacyProducers: LegacyProducers
+  readonly producerConnections: ProducerConnections
 }
 
 export class FencedProducers {
@@ -48,12 +48,14 @@ export class FencedProducers {
   }
 
   setState(state: MetadataState): void {
-    this.#services().legacyProducers.setMetadataStale(state === 'fenced')
+    this.#services().producerConnections.setMetadataStale(state === 'fenced')
     this.#services().gateway.isCutOff = state === 'cut-off'
   }
 
   keeps(connection: ClientConnection): boolean {
-    return this.#mayForwardFor(connection) && this.#services().legacyProducers.find(connection) !== undefined
+    return (
+      this.#mayForwardFor(connection) && this.#services().producerConnections.find(connection) !== undefined
+    )
   }
 
   /** A new login was checked against stale users, so it gets nothing forwarded. */
@@ -72,12 +74,13 @@ export class FencedProducers {
   #errorFor(call: RequestContext): number | undefined {
     const { api, apiVersion, request, connection } = call
     if (api.key === produce.key) {
-      const hasResponse = apiVersion <= LAST_LEGACY_PRODUCE_VERSION && (request as ProduceRequest).acks !== 0
+      const hasResponse =
+        apiVersion <= LAST_FORWARDED_PRODUCE_VERSION && (request as ProduceRequest).acks !== 0
       // kafkajs does not retry this code, so the send fails.
       return hasResponse && !this.forwards(call) ? errorCode.BROKER_NOT_AVAILABLE : undefined
     }
 
-    const producer = this.#services().legacyProducers.find(connection)
+    const producer = this.#services().producerConnections.find(connection)
     if (producer === undefined) return undefined
     if (api.key === findCoordinator.key) return errorCode.NOT_COORDINATOR
     // Only a topic can carry the error of a Metadata response.

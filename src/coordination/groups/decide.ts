@@ -21,7 +21,7 @@ import { decideTopicsDeleted } from './decide/topics-deleted.ts'
 import type { GroupCommand, GroupsContext, GroupsDecision } from './decision.ts'
 import { decideMoveGroup } from './holds/move.ts'
 import { decideCheckHolds, decidePauseGroup } from './holds/pause.ts'
-import { decideAbsenceIntervalEnded } from './rejoin/absent-members.ts'
+import { decideAbsenceIntervalEnded } from './rejoin/awaited-members.ts'
 import { decideShareGroupHeartbeat } from './share/heartbeat.ts'
 import {
   decideDeleteShareState,

@@ -4,7 +4,7 @@ import { sessionTimer } from './consumer/draft.ts'
 import { type GroupsContext, type TimerChange, timerKey } from './decision.ts'
 import { holdsTimer } from './holds/holds.ts'
 import { rebalanceTimer, sessionTimeout } from './record-draft.ts'
-import { absenceTimer, storedAbsences } from './rejoin/absent-members.ts'
+import { absenceTimer, storedAbsences } from './rejoin/awaited-members.ts'
 import { hasUnfinishedChange, resumeTimer } from './share/share-state.ts'
 import type { GroupsState } from './state.ts'
 

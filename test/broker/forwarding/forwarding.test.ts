@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest'
 import { FORWARD_SEQUENCE_WAIT_MS } from '../../../src/broker/forwarding/write-forwarder.ts'
-import { PREDECESSOR_WAIT_MS } from '../../../src/broker/handlers/produce/legacy-write.ts'
+import { PREDECESSOR_WAIT_MS } from '../../../src/broker/handlers/produce/sequenced-write.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
 import { writeForwardedClient } from '../../../src/protocol/extensions/forwarding-tags.ts'
 import { addOffsetsToTxn } from '../../../src/protocol/messages/add-offsets-to-txn.ts'

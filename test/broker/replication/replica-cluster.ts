@@ -139,7 +139,7 @@ export class ReplicaNode {
       handlers,
       authorizer: { isEnabled: false },
       controllerLease: { holds: () => true },
-      legacyProducers: { gateway: { isForwarding: false }, checkDirect: () => 0 },
+      producerConnections: { gateway: { isForwarding: false }, checkDirect: () => 0 },
       partitions: this.registry,
       fetchSessions: new FetchSessions(random, () => 100),
       refetches: new Refetches(clock),

@@ -15,7 +15,7 @@ import type { ProducerIdManager } from '../../controller/broker-side/producer-id
 import type { WorkReporter } from '../../controller/broker-side/work-reporter.ts'
 import type { ClusterHealth } from '../../controller/cluster-health.ts'
 import type { Controller } from '../../controller/controller.ts'
-import type { AbsentMembers } from '../../coordinators/groups/absent-members.ts'
+import type { AbsentMembers } from '../../coordinators/groups/absent-member-lists.ts'
 import type { GroupCoordinators } from '../../coordinators/groups/group-coordinators.ts'
 import type { ShareCoordinators } from '../../coordinators/share/share-coordinators.ts'
 import type { TransactionCoordinators } from '../../coordinators/transactions/transaction-coordinators.ts'
@@ -24,7 +24,7 @@ import type { MissedRecords } from '../../fetch/missed-records.ts'
 import type { Refetches } from '../../fetch/refetches.ts'
 import type { Gateway } from '../../forwarding/gateway.ts'
 import type { LateCopies } from '../../forwarding/late-copies.ts'
-import type { LegacyProducers } from '../../forwarding/legacy-producers.ts'
+import type { ProducerConnections } from '../../forwarding/producer-connections.ts'
 import type { Router } from '../../forwarding/router.ts'
 import type { TopicTraffic } from '../../monitoring/topic-traffic.ts'
 import type { LogDirectoryMoves } from '../../partitions/log-directory-moves.ts'
@@ -77,7 +77,7 @@ export interface BrokerServices {
   readonly router: Router
   readonly lateCopies: LateCopies
   readonly gateway: Gateway
-  readonly legacyProducers: LegacyProducers
+  readonly producerConnections: ProducerConnections
   readonly repairs: LogRepairs
   readonly groups: GroupCoordinators
   readonly absentMembers: AbsentMembers

@@ -9,11 +9,12 @@
  * | `skipMarkers` | A marker replaces records that are gone (`skip-markers.ts`). |
  * | `sparseFetches` | Quiet partitions are left out (`fetch/quiet-partitions.ts`). |
  */
+
+import { type ClientNeeds, requestNeeds } from '../../../coordination/client-profile.ts'
 import type { MetadataImage } from '../../../coordination/metadata/image/image.ts'
 import { neededBytesTag, readForwardedClient } from '../../../protocol/extensions/forwarding-tags.ts'
 import type { FetchRequest, FetchResponseInput } from '../../../protocol/messages/fetch.ts'
 import type { OversizedBatchGate } from '../../../storage/log/read/read-outcome.ts'
-import { type ClientNeeds, requestNeeds } from '../../clients/client-profile.ts'
 import { ConsumerFetch, type FetchResult, type FetchStage } from '../../fetch/consumer-fetch.ts'
 import { fetchResponseTopics, partsToReport } from '../../fetch/fetch-response.ts'
 import { type FetchTarget, FINAL_EPOCH, NO_SESSION, type OpenContext } from '../../fetch/fetch-sessions.ts'

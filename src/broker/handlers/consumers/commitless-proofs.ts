@@ -14,6 +14,7 @@
  * If a step fails, the groups keep their starts, and a later fetch tries again.
  */
 import { partitionName, type TopicPartition } from '../../../common/partitions.ts'
+import { requestNeeds } from '../../../coordination/client-profile.ts'
 import { type MetadataImage, topicByName } from '../../../coordination/metadata/image/image.ts'
 import { OFFSETS_TOPIC } from '../../../coordination/metadata/topic-name.ts'
 import {
@@ -30,7 +31,6 @@ import {
   producerId,
   recordCount,
 } from '../../../protocol/records/batch.ts'
-import { requestNeeds } from '../../clients/client-profile.ts'
 import { findOwnReaders, type ReaderServices } from '../../coordinators/groups/find-readers.ts'
 import { BrokerChannel, type ChannelServices } from '../../peers/broker-channel.ts'
 import type { RequestContext, RequestInterceptor } from '../../requests/interceptor.ts'

@@ -5,13 +5,13 @@
  * partition, it gets the log start offset instead. It has read nothing from there on, so it repeats nothing.
  */
 import { partitionName } from '../../../common/partitions.ts'
+import { connectionNeeds } from '../../../coordination/client-profile.ts'
 import { type FetchRequest, fetch } from '../../../protocol/messages/fetch.ts'
 import {
   type ListOffsetsRequest,
   type ListOffsetsResponseInput,
   listOffsets,
 } from '../../../protocol/messages/list-offsets.ts'
-import { connectionNeeds } from '../../clients/client-profile.ts'
 import type { FetchedPartition } from '../../fetch/partition-fetch.ts'
 import type { RequestContext, RequestInterceptor } from '../../requests/interceptor.ts'
 

@@ -1,6 +1,7 @@
 /** Writes the tickets of `start-tickets.ts` into OffsetFetch responses, and redeems those in ListOffsets requests. */
 
 import { partitionName } from '../../../common/partitions.ts'
+import { requestNeeds } from '../../../coordination/client-profile.ts'
 import { membersOf } from '../../../coordination/explain/group-changes.ts'
 import type { GroupBody, PartitionBody } from '../../../coordination/groups/describe/offset-fetch.ts'
 import {
@@ -18,7 +19,6 @@ import {
   startTicket,
 } from '../../../protocol/extensions/groups/start-ticket.ts'
 import type { ListOffsetsRequest, ListOffsetsResponseInput } from '../../../protocol/messages/list-offsets.ts'
-import { requestNeeds } from '../../clients/client-profile.ts'
 import { BOUNDS_TIMEOUT_MS, BOUNDS_WAIT_MS_MAX } from '../../coordinators/groups/partition-bounds.ts'
 import { brokerRequests } from '../../peers/broker-request.ts'
 import { clientOf } from '../../requests/call.ts'

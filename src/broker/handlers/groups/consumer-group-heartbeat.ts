@@ -1,5 +1,6 @@
 /** ConsumerGroupHeartbeat (68), versions 0–1: membership of a group with server-side assignment (KIP-848). */
 
+import { connectionNeeds } from '../../../coordination/client-profile.ts'
 import { consumerHeartbeatError } from '../../../coordination/groups/consumer/heartbeat.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import { usesStartsTag } from '../../../protocol/extensions/groups/group-tags.ts'
@@ -9,7 +10,6 @@ import {
   consumerGroupHeartbeat,
 } from '../../../protocol/messages/consumer-group-heartbeat.ts'
 import { randomUuid } from '../../../runtime/random.ts'
-import { connectionNeeds } from '../../clients/client-profile.ts'
 import { replyBody } from '../../coordinators/groups/group-coordinators.ts'
 import type { Permissions } from '../../security/authorizer.ts'
 import { allOf, needsAllTopics, needsGroup } from '../common/access.ts'

@@ -1,5 +1,6 @@
 /** A Produce request, until all its partitions have a result. */
 import { assert } from '../../../common/assert.ts'
+import { LAST_FORWARDED_PRODUCE_VERSION, requestNeeds } from '../../../coordination/client-profile.ts'
 import { topicByName } from '../../../coordination/metadata/image/image.ts'
 import { NO_LEADER } from '../../../coordination/metadata/partitions/partition-change.ts'
 import { errorCode } from '../../../protocol/errors.ts'
@@ -10,16 +11,14 @@ import { limits } from '../../../runtime/limits.ts'
 import type { RecordError } from '../../../storage/log/append/append-outcome.ts'
 import type { InlineBudget } from '../../../storage/log/append/append-validation.ts'
 import type { BatchInfo } from '../../../storage/segment/batch-info.ts'
-import { requestNeeds } from '../../clients/client-profile.ts'
 import type {
   PendingVerification,
   RequestVerification,
 } from '../../coordinators/transactions/partition-verifier.ts'
-import type { LegacyProducer, PendingProduce } from '../../forwarding/legacy-producer.ts'
-import { LAST_LEGACY_PRODUCE_VERSION } from '../../forwarding/legacy-producers.ts'
+import type { PendingProduce, ProducerConnection } from '../../forwarding/producer-connection.ts'
 import type { Partition } from '../../partitions/partition.ts'
 import { type Call, continueAfter } from '../common/handler.ts'
-import { type LegacyRequest, LegacyWrite } from './legacy-write.ts'
+import { type ForwardableRequest, ForwardableWrite } from './forwardable-write.ts'
 import { ACKS_ALL, ACKS_NONE, PartitionWrite, type TopicData } from './partition-write.ts'
 import { produceResponse } from './response.ts'
 
@@ -32,13 +31,13 @@ const FIRST_VERSION_THAT_ADDS_PARTITIONS = 12
 const GATEWAY_CHANGE_CODES = [errorCode.NOT_LEADER_OR_FOLLOWER]
 const NO_RECORDS = Buffer.alloc(0)
 
-export class DelayedProduce implements LegacyRequest, PendingProduce {
+export class DelayedProduce implements ForwardableRequest, PendingProduce {
   readonly call: Call<ProduceResponseInput>
   readonly acks: number
   readonly transactionalId: string | null
   readonly principal: string
   readonly budget: InlineBudget = { bytes: limits.inlinePayloadBytes }
-  readonly producer: LegacyProducer | null
+  readonly producer: ProducerConnection | null
   readonly partitionsAwaitingRetry: Set<Partition> | null
   readonly mayReuseSequences: boolean
   deadlineMs = 0
@@ -61,9 +60,9 @@ export class DelayedProduce implements LegacyRequest, PendingProduce {
   #recordErrorsLeft: number = limits.recordErrorsPerResponseMax
 
   constructor(call: Call<ProduceResponseInput>, request: ProduceRequest) {
-    const { legacyProducers } = call.broker
+    const { producerConnections } = call.broker
     const forwardedFor = readForwardedClient('Produce', request)
-    const isLegacy = call.apiVersion <= LAST_LEGACY_PRODUCE_VERSION
+    const isForwardable = call.apiVersion <= LAST_FORWARDED_PRODUCE_VERSION
     this.call = call
     this.acks = request.acks
     this.transactionalId = request.transactionalId
@@ -71,8 +70,8 @@ export class DelayedProduce implements LegacyRequest, PendingProduce {
     this.#request = request
     this.#isForwarded = forwardedFor !== null
     this.partitionsAwaitingRetry = this.#isForwarded ? new Set() : null
-    this.producer = isLegacy ? legacyProducers.admit(call.connection) : null
-    this.mayReuseSequences = this.#isForwarded || isLegacy
+    this.producer = isForwardable ? producerConnections.admit(call.connection) : null
+    this.mayReuseSequences = this.#isForwarded || isForwardable
     this.#releaseFrame = call.keepFrame()
     if (this.producer !== null) this.#register(this.producer)
   }
@@ -176,7 +175,7 @@ export class DelayedProduce implements LegacyRequest, PendingProduce {
   }
 
   /** Keeps the frame, and its share of the memory budget, for as long as a write may have to be forwarded. */
-  #register(producer: LegacyProducer): void {
+  #register(producer: ProducerConnection): void {
     const { broker } = this.call
     const nowMs = broker.world.clock.monotonicMs()
     this.retainFrame()
@@ -185,7 +184,7 @@ export class DelayedProduce implements LegacyRequest, PendingProduce {
 
     this.#isRefused =
       this.acks !== ACKS_NONE &&
-      (broker.legacyProducers.refuses(producer.connection) ||
+      (broker.producerConnections.refuses(producer.connection) ||
         broker.gateway.takeRefusal('Produce', this.call, GATEWAY_CHANGE_CODES) !== 0 ||
         this.#needsOfflinePartition())
   }
@@ -224,7 +223,7 @@ export class DelayedProduce implements LegacyRequest, PendingProduce {
     const records = data.records ?? NO_RECORDS
     if (this.producer === null && !this.mayReuseSequences)
       return new PartitionWrite(this, topic, data.index, records)
-    const write = new LegacyWrite(this, topic, data.index, records)
+    const write = new ForwardableWrite(this, topic, data.index, records)
     if (this.#isForwarded) write.readForwardingTags(data)
     return write
   }
@@ -254,7 +253,7 @@ export class DelayedProduce implements LegacyRequest, PendingProduce {
   }
 
   #complete(): void {
-    const { traffic, legacyProducers, world } = this.call.broker
+    const { traffic, producerConnections, world } = this.call.broker
     // The forwarding broker counts the client's request.
     if (!this.#isForwarded)
       for (const write of this.#writes)
@@ -265,7 +264,7 @@ export class DelayedProduce implements LegacyRequest, PendingProduce {
       this.releaseFrame()
       producer.respondedMs = world.clock.monotonicMs()
       producer.pending.delete(this.#pendingSlot)
-      legacyProducers.onRequestEnded(producer)
+      producerConnections.onRequestEnded(producer)
     }
     this.#respond()
   }

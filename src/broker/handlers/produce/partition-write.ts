@@ -8,7 +8,7 @@
  * - come from a new producer while the node remembers too many, or
  * - follow a pending asynchronous append of the same connection or partition.
  *
- * `LegacyWrite` adds the retries of old clients through the protected methods.
+ * `SequencedWrite` and `ForwardableWrite` add what kafkajs needs, through the protected methods.
  */
 import { assert } from '../../../common/assert.ts'
 import { isInternalTopic } from '../../../coordination/metadata/topic-name.ts'

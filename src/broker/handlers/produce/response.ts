@@ -5,7 +5,7 @@ import { type ProduceResponseInput, produce } from '../../../protocol/messages/p
 import { codeForVersion } from '../../requests/legacy-error-codes.ts'
 import { CurrentLeaders } from '../common/current-leaders.ts'
 import type { Call } from '../common/handler.ts'
-import { LegacyWrite } from './legacy-write.ts'
+import { ForwardableWrite } from './forwardable-write.ts'
 import type { PartitionWrite, TopicData } from './partition-write.ts'
 
 type PartitionResponse = NonNullable<ProduceResponseInput['responses'][number]['partitionResponses']>[number]
@@ -32,7 +32,7 @@ export function produceResponse(
       responses.push({ name: topic.name, topicId: topic.topicId, partitionResponses: [] })
     }
     let response = partitionResponse(write, apiVersion, leaders)
-    if (isForwarded && write instanceof LegacyWrite) {
+    if (isForwarded && write instanceof ForwardableWrite) {
       const tags = [
         ...writeAppendPosition(write.position),
         ...writeAppendAttempts(write.attempts, write.isIdempotent),

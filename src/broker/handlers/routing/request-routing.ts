@@ -1,11 +1,12 @@
 /** Serves a request on its coordinator, or on the node that its client has named, and repeats it while a coordinator moves. */
+
+import { type ProfiledApi, requestNeeds } from '../../../coordination/client-profile.ts'
 import { topicByName } from '../../../coordination/metadata/image/image.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import type { Tagged } from '../../../protocol/extensions/forwarding-tags.ts'
 import { readNamedNode } from '../../../protocol/extensions/handshake-tags.ts'
 import { apiVersions } from '../../../protocol/messages/api-versions.ts'
 import { limits } from '../../../runtime/limits.ts'
-import { type ProfiledApi, requestNeeds } from '../../clients/client-profile.ts'
 import { type ErrorFinder, errorFinder } from '../../requests/response-errors.ts'
 import { anyErrorResponse } from '../any-error-response.ts'
 import { withOverrides } from '../common/call-overrides.ts'
@@ -41,7 +42,7 @@ export function routed(handler: Handler): Handler {
     if (destination === 'here' || destination === 'leaders') return null
     // A fenced broker keeps the connections of the producers that it knows, and a stopping one waits for their transactions.
     const producer =
-      call.connection.view === 'gateway' ? call.broker.legacyProducers.admit(call.connection) : null
+      call.connection.view === 'gateway' ? call.broker.producerConnections.admit(call.connection) : null
     if (producer !== null && route.at === 'coordinator' && route.producer !== undefined)
       producer.transactionMs = call.broker.world.clock.monotonicMs()
     if (route.at === 'log dirs') return serveAtLogDirs(handler, request, call)

@@ -7,9 +7,10 @@
  * Sluice's own client names a node in its handshake, and sees the true brokers and the topics' ids. Its requests that concern one
  * node go to that node.
  */
+
+import { LAST_FORWARDED_TRANSACTION_VERSION } from '../../../coordination/client-profile.ts'
 import { OFFSETS_TOPIC } from '../../../coordination/metadata/topic-name.ts'
 import { TRANSACTIONS_TOPIC } from '../../coordinators/transactions/add-partitions.ts'
-import { LAST_LEGACY_TRANSACTION_VERSION } from '../../forwarding/legacy-producers.ts'
 import type { Call } from '../common/handler.ts'
 
 export interface CoordinatorRoute {
@@ -73,7 +74,7 @@ const leaders: LeadersRoute = { at: 'leaders', topicKey: 'name', indexKey: 'part
 const inTransaction = {
   producer: { idKey: 'transactionalId', epochKey: 'producerEpoch' },
   maxVersion: 3,
-  maxGatewayVersion: LAST_LEGACY_TRANSACTION_VERSION,
+  maxGatewayVersion: LAST_FORWARDED_TRANSACTION_VERSION,
 } as const
 
 export const ROUTES: Readonly<Record<string, Route>> = {

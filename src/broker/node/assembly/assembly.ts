@@ -16,7 +16,7 @@ import { LoadReporter } from '../../controller/broker-side/load-reporter.ts'
 import { ProducerIdManager } from '../../controller/broker-side/producer-id-manager.ts'
 import { WorkReporter } from '../../controller/broker-side/work-reporter.ts'
 import { Controller } from '../../controller/controller.ts'
-import { AbsentMembers } from '../../coordinators/groups/absent-members.ts'
+import { AbsentMembers } from '../../coordinators/groups/absent-member-lists.ts'
 import { GroupCoordinators } from '../../coordinators/groups/group-coordinators.ts'
 import { BOUNDS_TIMEOUT_MS } from '../../coordinators/groups/partition-bounds.ts'
 import { ShareCoordinators } from '../../coordinators/share/share-coordinators.ts'
@@ -26,7 +26,7 @@ import { MissedRecords } from '../../fetch/missed-records.ts'
 import { Refetches } from '../../fetch/refetches.ts'
 import { Gateway } from '../../forwarding/gateway.ts'
 import { LateCopies } from '../../forwarding/late-copies.ts'
-import { LegacyProducers } from '../../forwarding/legacy-producers.ts'
+import { ProducerConnections } from '../../forwarding/producer-connections.ts'
 import { Router } from '../../forwarding/router.ts'
 import { createDeadLetterTopic, ensureShareStateTopic } from '../../handlers/common/auto-topic-creation.ts'
 import { LoopbackHint } from '../../handlers/common/loopback-hint.ts'
@@ -236,12 +236,12 @@ function peerConnector(
 function createForwarding(
   { world, metrics }: NodeContext,
   services: () => BrokerServices,
-): Pick<BrokerServices, 'router' | 'lateCopies' | 'gateway' | 'legacyProducers'> {
+): Pick<BrokerServices, 'router' | 'lateCopies' | 'gateway' | 'producerConnections'> {
   return {
     router: new Router(services),
     lateCopies: new LateCopies(world.clock),
     gateway: new Gateway(services),
-    legacyProducers: new LegacyProducers(services, world, metrics),
+    producerConnections: new ProducerConnections(services, world, metrics),
   }
 }
 

@@ -42,7 +42,7 @@ export function assembleHealth(
   { controller, lease, majority, partitions, fetchers, probes, comparison }: WatchedParts,
   services: () => Pick<
     BrokerServices,
-    'gateway' | 'legacyProducers' | 'repairs' | 'groups' | 'transactions' | 'shares'
+    'gateway' | 'producerConnections' | 'repairs' | 'groups' | 'transactions' | 'shares'
   > &
     ConfirmationServices,
 ): HealthParts {

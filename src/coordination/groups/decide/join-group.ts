@@ -43,7 +43,7 @@ import {
 import { holdsOf } from '../holds/holds.ts'
 import { memberOf } from '../membership.ts'
 import { completeJoinIfAllJoined, failParkedRequests, prepareRebalance } from '../rebalance.ts'
-import { absenceTimer, markPresent } from '../rejoin/absent-members.ts'
+import { absenceTimer, markPresent } from '../rejoin/awaited-members.ts'
 import { rejoinsInPlace } from '../rejoin/leader-rejoin.ts'
 import { joinGroupError, joinGroupResponse, memberList } from '../responses.ts'
 import type { GroupsState } from '../state.ts'

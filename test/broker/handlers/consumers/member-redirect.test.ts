@@ -4,7 +4,7 @@ import {
   ABSENT_MEMBERS_INTERVAL_MS,
   ABSENT_MEMBERS_LEASE_MS,
   AbsentMembers,
-} from '../../../../src/broker/coordinators/groups/absent-members.ts'
+} from '../../../../src/broker/coordinators/groups/absent-member-lists.ts'
 import { MemberRedirect } from '../../../../src/broker/handlers/consumers/member-redirect.ts'
 import { emptyImage } from '../../../../src/coordination/metadata/image/image.ts'
 import { errorCode } from '../../../../src/protocol/errors.ts'

@@ -1,7 +1,7 @@
 /** A rebalance ends the waiting fetch of a kafkajs member, unless a rejoin could interrupt or repeat its work, or be another's. */
 
 import { describe, expect, it } from 'vitest'
-import { FETCH_EXPECTED_MS } from '../../../../src/broker/coordinators/groups/absent-members.ts'
+import { FETCH_EXPECTED_MS } from '../../../../src/broker/coordinators/groups/absent-member-lists.ts'
 import { encodeSubscription } from '../../../../src/coordination/groups/consumer/classic-protocol.ts'
 import { errorName } from '../../../../src/protocol/errors.ts'
 import { apiVersions } from '../../../../src/protocol/messages/api-versions.ts'

@@ -1,6 +1,6 @@
 /** What a kafkajs group goes through after its coordinator has moved. */
 import { describe, expect, it } from 'vitest'
-import { storedAbsences } from '../../../../src/coordination/groups/rejoin/absent-members.ts'
+import { storedAbsences } from '../../../../src/coordination/groups/rejoin/awaited-members.ts'
 import { errorCode } from '../../../../src/protocol/errors.ts'
 import { assignmentOf, KafkajsGroup, SESSION_MS } from './kafkajs-group.ts'
 

@@ -4,6 +4,8 @@
  * The retry of kafkajs can repeat records, and an idempotent producer's sequence numbers are unreliable after an error. So an
  * error is the last resort, unless nothing of the request is stored.
  */
+
+import { connectionNeeds, requestNeeds } from '../../coordination/client-profile.ts'
 import { errorCode, errorName } from '../../protocol/errors.ts'
 import type { AppendAttempt } from '../../protocol/extensions/forwarding-tags.ts'
 import { DIRECT_MARKER } from '../../protocol/extensions/index.ts'
@@ -11,31 +13,26 @@ import { limits } from '../../runtime/limits.ts'
 import type { Counter, MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 import { RateLimitedWarning } from '../../runtime/rate-limited-warning.ts'
 import type { World } from '../../runtime/world.ts'
-import { connectionNeeds, requestNeeds } from '../clients/client-profile.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
 import type { PartitionRegistry } from '../partitions/partition-registry.ts'
 import { ForwardQueue } from './forward-queue.ts'
 import type { ForwardedWrite } from './forwarded-write.ts'
 import type { Gateway } from './gateway.ts'
-import { LegacyProducer } from './legacy-producer.ts'
+import { ProducerConnection } from './producer-connection.ts'
 import { WriteForwarder, type WriteServices } from './write-forwarder.ts'
-
-export const LAST_LEGACY_PRODUCE_VERSION = 7
-/** Applies to AddPartitionsToTxn, AddOffsetsToTxn, TxnOffsetCommit and EndTxn. */
-export const LAST_LEGACY_TRANSACTION_VERSION = 1
 
 export interface ForwardingServices extends WriteServices {
   readonly gateway: Gateway
   readonly partitions: Pick<PartitionRegistry, 'appendOrder' | 'byTopicId'>
 }
 
-interface LegacyCall {
+interface ProducerCall {
   readonly apiVersion: number
   readonly clientId: string | null
   readonly connection: ClientConnection
 }
 
-export class LegacyProducers {
+export class ProducerConnections {
   readonly writes: WriteForwarder
   /** A retry that differs from its original in the timestamps. */
   readonly inexactRetries: RateLimitedWarning
@@ -43,7 +40,7 @@ export class LegacyProducers {
   /** The broker is stopping, and no longer waits for its producers to pause. */
   isRefusing = false
   readonly #services: () => ForwardingServices
-  readonly #producers = new Map<ClientConnection, LegacyProducer>()
+  readonly #producers = new Map<ClientConnection, ProducerConnection>()
   /** The ids of forwarded requests whose writes have come again in a later request, oldest first. */
   readonly #supersededRequests = new Set<number>()
   readonly #failures: Counter
@@ -84,16 +81,16 @@ export class LegacyProducers {
   }
 
   /** Includes closed connections whose requests are still being stored. */
-  get all(): LegacyProducer[] {
+  get all(): ProducerConnection[] {
     return [...this.#producers.values()]
   }
 
-  find(connection: ClientConnection): LegacyProducer | undefined {
+  find(connection: ClientConnection): ProducerConnection | undefined {
     return this.#producers.get(connection)
   }
 
   /** Returns null if the request gets Kafka's behaviour. Otherwise, call `onRequestEnded` afterwards. */
-  admit(connection: ClientConnection): LegacyProducer | null {
+  admit(connection: ClientConnection): ProducerConnection | null {
     const known = this.#producers.get(connection)
     // A later request must not overtake the queue, even if the other brokers have just been removed.
     if (known?.queue.isEmpty === false) return known
@@ -102,18 +99,18 @@ export class LegacyProducers {
     if (known !== undefined) return known
 
     const queue = new ForwardQueue(world.clock, this.writes, () => partitions.appendOrder.pending(connection))
-    const producer = new LegacyProducer(connection, queue)
+    const producer = new ProducerConnection(connection, queue)
     connection.onClosed(() => this.onRequestEnded(producer))
     this.#producers.set(connection, producer)
     return producer
   }
 
-  onRequestEnded({ connection, pending }: LegacyProducer): void {
+  onRequestEnded({ connection, pending }: ProducerConnection): void {
     if (connection.closed && pending.count === 0) this.#producers.delete(connection)
   }
 
   /** The client gets a retriable error for a write that may not be stored. */
-  onGivenUp({ connection, clientId }: LegacyCall, write: ForwardedWrite): void {
+  onGivenUp({ connection, clientId }: ProducerCall, write: ForwardedWrite): void {
     this.#failures.add()
     if (!connectionNeeds(connection).gateway) return
     this.#failureWarning.warn({
@@ -142,7 +139,7 @@ export class LegacyProducers {
   }
 
   /** Returns 0, or an error that kafkajs does not retry if it writes without a gateway. */
-  checkDirect(call: LegacyCall): number {
+  checkDirect(call: ProducerCall): number {
     const { connection, clientId } = call
     if (!connection.isDirect || !requestNeeds('Produce', call).singleLeader) return 0
     this.#directWarning.warn({ clientId, peer: connection.socket.remoteAddress })

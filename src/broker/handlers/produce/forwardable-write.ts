@@ -1,8 +1,8 @@
 /**
- * A write of a legacy producer, at the broker that received it or at the leader to which that broker forwarded it.
+ * A write of Produce v7 or below, at the broker that received it or at the leader to which that broker forwarded it.
  *
  * After a retriable failure, it enters its connection's forward queue. The leader does not append it again if an earlier attempt
- * has stored it, or if it reuses the sequence numbers of a batch with the same records.
+ * has stored it.
  */
 import { assert } from '../../../common/assert.ts'
 import { errorCode } from '../../../protocol/errors.ts'
@@ -14,7 +14,7 @@ import {
   readForwardContext,
 } from '../../../protocol/extensions/forwarding-tags.ts'
 import { BATCH_HEADER_BYTES, hasProducerId, withoutLeaderFields } from '../../../protocol/records/batch.ts'
-import { appendFailure, type InspectedBatches } from '../../../storage/log/append/append-outcome.ts'
+import type { InspectedBatches } from '../../../storage/log/append/append-outcome.ts'
 import type { Validation } from '../../../storage/log/append/append-validation.ts'
 import {
   areAttemptsRecent,
@@ -22,61 +22,46 @@ import {
   type EarlierAppend,
   findEarlierAppend,
 } from '../../../storage/log/earlier-appends.ts'
-import type { ProducerEntry } from '../../../storage/producers/producer-entry.ts'
-import {
-  classifyReusedSequence,
-  maySkipSequences,
-  reusesSequence,
-  type SequenceReuse,
-} from '../../../storage/producers/sequence-reuse.ts'
-import type { VerificationGuard } from '../../../storage/producers/transaction-verification.ts'
+import type { SequenceReuse } from '../../../storage/producers/sequence-reuse.ts'
 import type { BatchInfo } from '../../../storage/segment/batch-info.ts'
 import { wholeBatch } from '../../../storage/segment/batch-records.ts'
-import { reusesSequences } from '../../clients/client-profile.ts'
 import type { PendingVerification } from '../../coordinators/transactions/partition-verifier.ts'
 import type { ForwardedWrite, WriteResult } from '../../forwarding/forwarded-write.ts'
-import type { LegacyProducer } from '../../forwarding/legacy-producer.ts'
+import type { ProducerConnection } from '../../forwarding/producer-connection.ts'
 import { isRetriable } from '../../forwarding/write-forwarder.ts'
 import type { Partition } from '../../partitions/partition.ts'
-import { PartitionWrite, type StoredRange, type TopicData, type WriteRequest } from './partition-write.ts'
+import type { StoredRange, TopicData } from './partition-write.ts'
+import { type SequencedRequest, SequencedWrite } from './sequenced-write.ts'
 
-/** How long a batch of kafkajs waits for the one with the preceding sequence numbers, before it is stored without it. */
-export const PREDECESSOR_WAIT_MS = 250
 const NO_ATTEMPTS: readonly AppendAttempt[] = []
 /** Between brokers: an earlier attempt may have stored the write, so only its client may send it again. */
 const MAY_BE_STORED = errorCode.DUPLICATE_SEQUENCE_NUMBER
 
-export interface LegacyRequest extends WriteRequest {
+export interface ForwardableRequest extends SequencedRequest {
   /** Null unless failed writes are forwarded. */
-  readonly producer: LegacyProducer | null
+  readonly producer: ProducerConnection | null
   /**
    * The partitions in which a write has failed with a retriable error. The forwarding broker will retry that write, so
    * the request's later writes must not overtake it. Null unless the request was forwarded.
    */
   readonly partitionsAwaitingRetry: Set<Partition> | null
-  /** The client sent the records with Produce v7 or below, to this broker or to the forwarding broker. */
-  readonly mayReuseSequences: boolean
   onQueued(): void
 }
 
-export class LegacyWrite extends PartitionWrite<LegacyRequest> implements ForwardedWrite {
+export class ForwardableWrite extends SequencedWrite<ForwardableRequest> implements ForwardedWrite {
   readonly order: number
   readonly isIdempotent: boolean
-  reusesSequences: boolean
   position: AppendPosition | null = null
   attempts = NO_ATTEMPTS
   failedSinceMs: number | null = null
   outOfOrderSinceMs: number | null = null
   /** If another broker forwarded this write, the attempt that it recorded for this request. */
   #forwardedAttempt: AppendAttempt | null = null
-  /** How the records that are being appended reuse sequence numbers. */
-  #reuse: SequenceReuse | null = null
 
-  constructor(origin: LegacyRequest, topic: TopicData, index: number, records: Buffer) {
+  constructor(origin: ForwardableRequest, topic: TopicData, index: number, records: Buffer) {
     super(origin, topic, index, records)
     this.order = origin.producer === null ? 0 : origin.producer.writeCount++
     this.isIdempotent = records.length >= BATCH_HEADER_BYTES && hasProducerId(records, 0)
-    this.reusesSequences = origin.mayReuseSequences && reusesSequences(origin.call.connection, records)
     this.arrivedMs = origin.producer?.producedMs ?? Number.POSITIVE_INFINITY
   }
 
@@ -90,7 +75,7 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
 
   /** Takes over what the forwarding broker knows of the write. */
   readForwardingTags(data: TopicData['partitionData'][number]): void {
-    const { world, legacyProducers } = this.origin.call.broker
+    const { world, producerConnections } = this.origin.call.broker
     const context = readForwardContext(this.topic)
     this.topicId = context?.topicId ?? ''
     this.reusesSequences = context?.reusesSequences === true
@@ -101,7 +86,7 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
     const attempts = readAppendAttempts(data) ?? []
     this.attempts = attempts.slice(0, -1)
     this.#forwardedAttempt = attempts.at(-1) ?? null
-    legacyProducers.supersede(this.attempts)
+    producerConnections.supersede(this.attempts)
   }
 
   copyRecords(): Buffer {
@@ -142,7 +127,8 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
     if (producer !== null && this.#followsFailure(producer)) this.errorCode = errorCode.REQUEST_TIMED_OUT
     else if (producer !== null && isRetriable(this.errorCode))
       producer.onWriteFailed(this, call.broker.world.clock.monotonicMs())
-    if (producer !== null && isRetriable(this.errorCode)) call.broker.legacyProducers.onGivenUp(call, this)
+    if (producer !== null && isRetriable(this.errorCode))
+      call.broker.producerConnections.onGivenUp(call, this)
     super.settle()
   }
 
@@ -150,7 +136,7 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
    * Whether the gap before this write's sequence is only an earlier write that its client is about to retry. After
    * OUT_OF_ORDER_SEQUENCE_NUMBER, librdkafka would send those again under a new epoch, also the ones that timed out but were stored.
    */
-  #followsFailure(producer: LegacyProducer): boolean {
+  #followsFailure(producer: ProducerConnection): boolean {
     return (
       this.errorCode === errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER &&
       !this.reusesSequences &&
@@ -199,7 +185,7 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
     const attempt = this.#forwardedAttempt
     if (attempt === null) return false
     return (
-      attempt.leaderEpoch !== leaderEpoch || this.origin.call.broker.legacyProducers.isSuperseded(attempt)
+      attempt.leaderEpoch !== leaderEpoch || this.origin.call.broker.producerConnections.isSuperseded(attempt)
     )
   }
 
@@ -215,7 +201,7 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
       leaderEpoch === position.leaderEpoch &&
       endOffset > position.lastOffset &&
       partition.log.leaderEpochOf(position.lastOffset) === leaderEpoch
-    if (isStored) this.#awaitStored(partition, position)
+    if (isStored) this.awaitStored(partition, position)
     return isStored
   }
 
@@ -224,7 +210,7 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
   }
 
   protected override mayBeStored(partition: Partition, headers: InspectedBatches): boolean {
-    return this.attempts.length > 0 || this.#producerIfSequenceReused(partition, headers) !== null
+    return this.attempts.length > 0 || super.mayBeStored(partition, headers)
   }
 
   protected override async appendInTurn(
@@ -235,27 +221,11 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
     const { leaderEpoch } = partition
     const needsSearch = validated.ok && this.#needsSearch(partition, validated)
     const earlier = needsSearch ? await this.#search(partition, validated) : null
-
-    let verdict: SequenceReuse | null = null
-    let compared: ProducerEntry | null = null
-    // A transaction marker or a failed write may change the producer's entry during the comparison, which is then
-    // repeated. Other Produce requests cannot change it, because their appends wait for this one.
-    while (validated.ok && partition.isLeader) {
-      const entry = this.#producerIfSequenceReused(partition, validated)
-      if (entry === compared) break
-      compared = entry
-      verdict = entry === null ? null : await this.#compareWithStoredBatches(partition, entry, validated)
-    }
-
-    if (
+    const isSettledBySearch = (verdict: SequenceReuse | null): boolean =>
       earlier !== null &&
       validated.ok &&
       this.#maybeSettleBySearch(partition, leaderEpoch, validated, earlier, verdict)
-    )
-      return
-    if (verdict === null) return await super.appendInTurn(partition, validated, verification)
-    if (this.checkWritable(partition) && this.checkVerified(partition, verification))
-      this.#applyVerdict(partition, validated, verification?.guard ?? null, verdict)
+    await this.appendBySequence(partition, validated, verification, isSettledBySearch)
   }
 
   /** Returns false if the write must go on, because no earlier attempt has stored it or its sequence numbers decide. */
@@ -281,20 +251,6 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
     return mayBeStored
   }
 
-  /** For records with the sequence numbers of a stored batch. */
-  #applyVerdict(
-    partition: Partition,
-    validated: Validation,
-    guard: VerificationGuard | null,
-    verdict: SequenceReuse,
-  ): void {
-    if (verdict.kind === 'retry') this.#completeRetry(partition, verdict, guard)
-    else if (verdict.kind === 'delayed') {
-      const reason = 'The batch is older than a stored batch with its sequence number and other records'
-      this.reject(partition, appendFailure(errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, reason))
-    } else this.#appendReused(partition, validated, guard, verdict)
-  }
-
   #needsSearch({ log }: Partition, { batches }: InspectedBatches): boolean {
     if (this.attempts.length === 0) return false
     const { hasProducer, producerId } = batches[0] as BatchInfo
@@ -305,7 +261,7 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
     const { log } = partition
     const { attempts } = this
     assert(attempts.length > 0, 'a search is for earlier attempts')
-    await this.#awaitWritten(partition, Math.max(...attempts.map((one) => attemptRange(log, one).to)))
+    await this.awaitWritten(partition, Math.max(...attempts.map((one) => attemptRange(log, one).to)))
     return await findEarlierAppend(log, attempts, wholeBatch(records, 0))
   }
 
@@ -318,81 +274,19 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
     assert(earlier.kind !== 'absent', 'a write that no attempt has stored is appended')
     const error = this.origin.transactionalId === null ? MAY_BE_STORED : errorCode.INVALID_TXN_STATE
     if (earlier.kind === 'found')
-      this.#awaitMatched(partition, earlier, earlier.isCertain && isWholeWrite ? 0 : error)
+      this.awaitMatched(partition, earlier, earlier.isCertain && isWholeWrite ? 0 : error)
     else {
       this.errorCode = MAY_BE_STORED
       this.settle()
     }
   }
 
-  async #awaitWritten(partition: Partition, endOffset: number): Promise<void> {
-    if (partition.log.writtenOffset < endOffset)
-      await new Promise((settle) => partition.whenWritten({ endOffset, settle }))
-  }
-
-  /** The producer's state if the records must be compared with its recent batches. kafkajs sends one batch per partition. */
-  #producerIfSequenceReused({ log }: Partition, { batches }: InspectedBatches): ProducerEntry | null {
-    const batch = batches[0] as BatchInfo
-    if (!this.origin.mayReuseSequences || !batch.hasProducer || batches.length > 1) return null
-    const entry = log.producerEntry(batch.producerId)
-    if (entry === undefined) return null
-    if (reusesSequence(entry, batch, this.reusesSequences)) return entry
-    const waitedMs = this.origin.call.broker.world.clock.monotonicMs() - this.arrivedMs
-    return this.reusesSequences && waitedMs >= PREDECESSOR_WAIT_MS && maySkipSequences(entry, batch)
-      ? entry
-      : null
-  }
-
-  async #compareWithStoredBatches(
-    partition: Partition,
-    entry: ProducerEntry,
-    validated: InspectedBatches,
-  ): Promise<SequenceReuse> {
-    await this.#awaitWritten(partition, (entry.batches.at(-1)?.lastOffset ?? -1) + 1)
-    return await classifyReusedSequence(partition.log, entry, validated, this.reusesSequences)
-  }
-
-  /** Appends the records that the log lacks, if any, and acknowledges them together with the stored ones. */
-  #completeRetry(
-    partition: Partition,
-    retry: SequenceReuse & { kind: 'retry' },
-    guard: VerificationGuard | null,
-  ): void {
-    const { baseOffset, lastOffset, timestampMs, isIdentical } = retry.stored
-    const { inexactRetries } = this.origin.call.broker.legacyProducers
-    if (!isIdentical)
-      inexactRetries.warn({ topic: this.topicName, partition: this.index, offset: baseOffset })
-
-    const logAppendTimeMs = partition.log.config.timestampType === 'LogAppendTime' ? timestampMs : -1
-    if (retry.rest === null) this.#awaitMatched(partition, { baseOffset, lastOffset, logAppendTimeMs })
-    else this.#appendReused(partition, retry.rest, guard, retry)
-  }
-
-  #appendReused(
-    partition: Partition,
-    validated: Validation,
-    guard: VerificationGuard | null,
-    reuse: SequenceReuse,
-  ): void {
-    this.#reuse = reuse
-    this.appendValidated(partition, validated, guard, true)
-    this.#reuse = null
-  }
-
-  protected override onAppended(partition: Partition, appended: StoredRange, isNew: boolean): void {
-    const reuse = this.#reuse
-    if (reuse?.kind === 'new') this.origin.call.broker.legacyProducers.reusedSequences.add()
-    const stored = reuse?.kind === 'retry' ? { ...appended, baseOffset: reuse.stored.baseOffset } : appended
-    if (!isNew) {
-      this.#awaitMatched(partition, stored)
-      return
-    }
-
+  protected override awaitNew(partition: Partition, stored: StoredRange): void {
     const { leaderEpoch } = partition
     const { baseOffset, lastOffset, logAppendTimeMs } = stored
     this.awaitAck(partition, stored, (code) => {
       if (code === 0) {
-        this.#onAcknowledged(0)
+        this.onAcknowledged(0)
         return
       }
       this.attempts = [...this.attempts, { leaderEpoch, offset: baseOffset, isExact: true, requestId: 0 }]
@@ -403,38 +297,8 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
     })
   }
 
-  /** Awaits the ack of records that an earlier append stored. `result` is the code with which it settles the write. */
-  #awaitStored(partition: Partition, stored: StoredRange, result = 0): void {
-    this.awaitAck(partition, stored, (code) => {
-      if (code === 0) this.#onAcknowledged(result)
-    })
-  }
-
-  /** Like `#awaitStored`, for stored records that only equal this write's. */
-  #awaitMatched(partition: Partition, stored: StoredRange, result = 0): void {
-    if (this.#mayHaveMissedAbort()) this.failAttempt(partition, errorCode.NOT_LEADER_OR_FOLLOWER)
-    else this.#awaitStored(partition, stored, result)
-  }
-
-  /**
-   * The ack of committed records involves no follower, so a deposed leader could give it:
-   *
-   * 1. This leader stores a transaction's batch. It is cut off or paused, and another broker takes over.
-   * 2. The client aborts, and the new leader writes the marker.
-   * 3. In its next transaction, kafkajs sends the same records here with the same sequence numbers. This leader takes them for a retry.
-   *
-   * So the write is retried until a heartbeat from after its arrival has confirmed this broker's metadata.
-   */
-  #mayHaveMissedAbort(): boolean {
-    // Without an arrival time no broker would retry the write, as in a cluster of one.
-    if (this.origin.transactionalId === null || this.arrivedMs === Number.POSITIVE_INFINITY) return false
-    const { controllerLease, settings, world } = this.origin.call.broker
-    const sessionMs = settings.number('broker.session.timeout.ms')
-    return !controllerLease.isRenewedSince(this.arrivedMs, world.clock.monotonicMs(), sessionMs)
-  }
-
-  #onAcknowledged(result: number): void {
-    if (this.isRetry) this.origin.call.broker.legacyProducers.writes.onRecovered(this)
+  protected override onAcknowledged(result: number): void {
+    if (this.isRetry) this.origin.call.broker.producerConnections.writes.onRecovered(this)
     this.errorCode = result
   }
 }

@@ -16,7 +16,7 @@ const RESPONSE_DELAY_MS_MAX = 1_000
 
 type Write = Pick<ForwardedWrite, 'topicName' | 'index' | 'arrivedMs'>
 
-export class LegacyProducer {
+export class ProducerConnection {
   readonly connection: ClientConnection
   readonly queue: ForwardQueue
   readonly pending = new SlotSet<PendingProduce>()

@@ -2,13 +2,13 @@
  * The one table that turns what a connection shows of its client into named needs. Each need is a departure from Kafka's behaviour.
  * Other code tests a need, and never a client's name or the version of its request.
  */
-import { SLUICE_SOFTWARE_NAME } from '../../protocol/extensions/index.ts'
+import { SLUICE_SOFTWARE_NAME } from '../protocol/extensions/index.ts'
 import {
   BATCH_HEADER_BYTES,
   hasProducerId,
   isTransactional,
   producerEpoch,
-} from '../../protocol/records/batch.ts'
+} from '../protocol/records/batch.ts'
 
 export const UNNAMED_SOFTWARE = 'unknown'
 
@@ -80,6 +80,14 @@ const KAFKAJS_VERSIONS = {
   OffsetCommit: 5,
   OffsetFetch: 4,
 } as const
+
+/**
+ * A broker forwards these versions, and repairs the sequence numbers in them. Later ones come from clients that retry correctly.
+ * The second applies to AddPartitionsToTxn, AddOffsetsToTxn, TxnOffsetCommit and EndTxn.
+ */
+export const LAST_FORWARDED_PRODUCE_VERSION = KAFKAJS_VERSIONS.Produce
+export const LAST_FORWARDED_TRANSACTION_VERSION = 1
+export const LAST_FORWARDED_FETCH_VERSION = KAFKAJS_VERSIONS.Fetch
 
 export type ProfiledApi = keyof typeof KAFKAJS_VERSIONS
 

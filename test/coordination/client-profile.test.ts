@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { connectionNeeds, requestNeeds, reusesSequences } from '../../../src/broker/clients/client-profile.ts'
-import { buildBatch } from '../../../src/protocol/records/builder.ts'
+import { connectionNeeds, requestNeeds, reusesSequences } from '../../src/coordination/client-profile.ts'
+import { buildBatch } from '../../src/protocol/records/builder.ts'
 
 const named = (needs) => Object.keys(needs).filter((need) => needs[need])
 const unnamed = { softwareName: 'unknown' }

@@ -12,7 +12,7 @@ import {
   lostMembers,
   rebalancingMembers,
   withoutLookalikes,
-} from '../../../coordination/groups/rejoin/absent-members.ts'
+} from '../../../coordination/groups/rejoin/awaited-members.ts'
 import {
   type PartitionImage,
   topicByName,
