@@ -8,6 +8,7 @@
 
 import { connectionNeeds } from '../../coordination/client-profile.ts'
 import { isActive } from '../../coordination/metadata/partitions/new-partition.ts'
+import { limits } from '../../runtime/limits.ts'
 import { pause } from '../../runtime/scheduling/waiting.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
 import type { Listeners } from '../network/listeners.ts'
@@ -26,8 +27,6 @@ export const PAUSE_WAIT_MS = 1_000
 export const LOOKUP_WAIT_MS = 4_000
 /** How long the broker waits for clients to close in return. Until then, it stores their requests with acks=0. */
 const CLOSE_WAIT_MS = 300
-/** How long it waits for the results of the writes and forwarded requests that it has accepted. */
-const WRITE_WAIT_MS = 15_000
 
 interface StoppingServices extends ChannelServices {
   readonly router: Router
@@ -91,6 +90,9 @@ export async function sendGatewayClientsAway(
     (one) => connectionNeeds(one).gateway,
   )
   for (const connection of connections) connection.halfClose()
-  await until(WRITE_WAIT_MS, () => router.isIdle && producers.all.every(({ pending }) => pending.count === 0))
+  await until(
+    limits.forwardWaitMsMax,
+    () => router.isIdle && producers.all.every(({ pending }) => pending.count === 0),
+  )
   await until(CLOSE_WAIT_MS, () => connections.every(({ closed, busy }) => closed || busy))
 }

@@ -1,3 +1,8 @@
+/**
+ * A write whose producer may reuse its sequence numbers after an error (`storage/producers/sequence-reuse.ts`).
+ *
+ * The leader appends the records that it lacks, and acknowledges those that it has. Kafka would take them all for a retry, or refuse them.
+ */
 import { reusesSequences } from '../../../coordination/client-profile.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import { appendFailure, type InspectedBatches } from '../../../storage/log/append/append-outcome.ts'
