@@ -11,6 +11,9 @@ import { findOwnReaders } from '../../coordinators/groups/find-readers.ts'
 import { needsCluster, needsGroup } from '../common/access.ts'
 import { serve } from '../common/handler.ts'
 
+/** A coordinator of 0.8.0 moves a start along with any fetches that resemble its member's, unless there are more groups than those. */
+const MORE_GROUPS_THAN_READS = 2 ** 31 - 1
+
 export function findReadersError(_request: unknown, errorCode: number) {
   return { errorCode, clients: [] }
 }
@@ -19,13 +22,10 @@ export const findReadersHandler = serve(
   findReaders,
   needsCluster('CLUSTER_ACTION', findReadersError),
   ({ clients }, call) => {
-    const countGroups = (query: ReadersQuery) =>
-      query.queried.map((id) => ({
-        ...id,
-        count: findOwnReaders(call.broker, { ...query, queried: [id] }).groups.length,
-      }))
     const respond = (query: ReadersQuery) =>
-      call.apiVersion === 0 ? { groupCounts: countGroups(query) } : findOwnReaders(call.broker, query)
+      call.apiVersion === 0
+        ? { groupCounts: query.queried.map((id) => ({ ...id, count: MORE_GROUPS_THAN_READS })) }
+        : findOwnReaders(call.broker, query)
     call.reply({ errorCode: 0, clients: clients.map(respond) })
   },
 )

@@ -33,7 +33,7 @@ const read = struct({
 /**
  * FindReaders (1027): the groups in which a client owns partitions. A broker requests them for a fetch, which names no group.
  *
- * Version 0 is what 0.8.0 sends. It gets its `groupCounts`, without which it would take another group's fetch for its member's.
+ * Version 0 is what 0.8.0 sends. Its response keeps that node from moving a start offset and from removing a member.
  */
 export const findReaders = api({
   key: 1_027,

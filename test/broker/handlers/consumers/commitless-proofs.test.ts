@@ -155,17 +155,22 @@ describe('a group keeps its start', () => {
   })
 })
 
-it('gives a node of 0.8.0 its count of groups, and no reason to remove a member', async () => {
-  const { start, connect, run, admin } = await stockCluster()
-  await start()
-  await start({ groupId: 'other' })
+it('gives a node of 0.8.0 no reason to move a start, or to remove a member', async () => {
+  const { connect, run, admin } = await groupCluster()
   const [{ topicId }] = await run(admin.describeTopics([TOPIC]))
-  const [{ members }] = await run(admin.describeGroups(['g']))
   const id = { topicId, partition: 0 }
-  const clientHost = `/${members[0].host.replace('/', '')}`
-  const query = { principal: '', clientId: 'app', clientHost, queried: [id], starts: [], handedOver: [] }
+  const query = {
+    principal: '',
+    clientId: 'app',
+    clientHost: '/app',
+    queried: [id],
+    starts: [],
+    handedOver: [],
+  }
   const { clients } = await run(connect(2).request(findReaders, 0, { clients: [query] }))
-  expect(clients).toMatchObject([{ isConnected: true, reads: [], groupCounts: [{ ...id, count: 2 }] }])
+  expect(clients).toMatchObject([
+    { isConnected: true, reads: [], groupCounts: [{ ...id, count: 2 ** 31 - 1 }] },
+  ])
 })
 
 describe('a ticket', () => {
