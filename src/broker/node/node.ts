@@ -506,11 +506,19 @@ export class Node {
   async #handOver(): Promise<void> {
     // Records appended now could reach other followers before the successor, and those would have to truncate first.
     this.#listeners?.pauseProduce(SHUTDOWN_PRODUCE_DELAY_MS)
+    // Without this broker, an ISR may be too small to commit them.
+    await this.#awaitAppendedWrites(SHUTDOWN_PRODUCE_DELAY_MS)
     await this.#lifecycle?.leave(CONTROLLED_SHUTDOWN_MS)
     this.#listeners?.resumeProduce()
     this.#parts?.services.gateway.sendConsumersAway()
     // Many clients that were just redirected request metadata from this broker.
     await pause(this.#world.clock, SHUTDOWN_LINGER_MS)
+    await this.#awaitAppendedWrites(STOP_GRACE_MS)
+  }
+
+  async #awaitAppendedWrites(withinMs: number): Promise<void> {
+    if (this.#parts !== null)
+      await settleWithin(this.#world.clock, withinMs, this.#parts.services.partitions.whenAcknowledged())
   }
 
   /** The broker may never return to send its spool file. A shutdown does not create the topic, though. */
