@@ -25,6 +25,7 @@ import { type DiskOperation, MemoryDisk, type MemoryDiskOptions } from '../runti
 import type { PeerNetwork } from '../runtime/peers.ts'
 import type { SeededRandom } from '../runtime/seeded-random.ts'
 import type { World } from '../runtime/world.ts'
+import { withSyncCheck } from './blocking-syncs.ts'
 import type { EventQueue, EventSource } from './event-queue.ts'
 import { type ClockErrors, VirtualClock, wallMs } from './virtual-clock.ts'
 import type { HostIncarnation, VirtualNetwork } from './virtual-network.ts'
@@ -82,7 +83,7 @@ interface Incarnation {
   readonly source: EventSource
   readonly clocks: IncarnationClocks
   readonly broker: Broker
-  isStopping: boolean
+  state: 'starting' | 'serving' | 'stopping'
 }
 
 export function hostOf(nodeId: number): string {
@@ -160,10 +161,16 @@ export class SimulatedNode {
     const machine = new VirtualClock(queue, source, this.clockErrors)
     const clocks = hooks.wrapClocks?.(machine) ?? { clock: machine, calendar: machine, end() {} }
 
+    const isServing = (): boolean => this.#incarnation?.state === 'serving'
+    // In a turn of its own, because the broker would catch the error and log it.
+    const fail = (error: Error): void =>
+      source.endOfTurn(() => {
+        throw error
+      })
     const world: World = {
       clock: clocks.clock,
       calendar: clocks.calendar,
-      disk: this.disk,
+      disk: withSyncCheck(this.disk, isServing, fail),
       network: hooks.sendsRegions
         ? withRegions(network.of(endpoint), machine, this.#random)
         : network.of(endpoint),
@@ -180,7 +187,7 @@ export class SimulatedNode {
       hooks.wrapWorld?.(world, this.id) ?? world,
       this.#brokerOptions(),
     )
-    const incarnation: Incarnation = { endpoint, source, clocks, broker, isStopping: false }
+    const incarnation: Incarnation = { endpoint, source, clocks, broker, state: 'starting' }
     this.#incarnation = incarnation
     this.#attach(source)
     incarnation.broker.onFailed((error) => {
@@ -190,9 +197,10 @@ export class SimulatedNode {
 
     try {
       await incarnation.broker.start()
+      if (incarnation.state === 'starting') incarnation.state = 'serving'
     } catch (error) {
       // A stop during startup aborts the start.
-      if (incarnation.isStopping) return
+      if (incarnation.state === 'stopping') return
       world.log.error('Node failed to start', { reason: String(error) })
       if (this.#incarnation === incarnation) this.kill()
     }
@@ -225,7 +233,7 @@ export class SimulatedNode {
   async stop(): Promise<void> {
     const incarnation = this.#incarnation
     if (incarnation === null) return
-    incarnation.isStopping = true
+    incarnation.state = 'stopping'
     await incarnation.broker.stop()
     if (this.#incarnation === incarnation) this.kill()
   }

@@ -5,8 +5,7 @@
  * waiting contents is written.
  */
 import { type Disk, DiskError, type DiskFile } from '../runtime/disk.ts'
-
-type Done = (error: DiskError | null) => void
+import { asSyncFailure, type Done } from './disk-errors.ts'
 
 /** Runs a write, with whatever must come before or after it. */
 export type AroundWrite = (write: (done: Done) => void, done: Done) => void
@@ -65,7 +64,7 @@ function asDiskError(error: unknown, path: string): DiskError {
   throw error instanceof Error ? error : new Error(`${path}: ${String(error)}`)
 }
 
-/** Blocks the event loop, so it is meant for startup, shutdown and rare events. Throws `DiskError`. */
+/** Blocks the event loop, so it is only for startup and shutdown. Throws `DiskError`. */
 export function replaceFileSync(disk: Disk, path: string, content: Buffer): void {
   const tempPath = `${path}.tmp`
   const file = openEmpty(disk, tempPath)
@@ -77,6 +76,15 @@ export function replaceFileSync(disk: Disk, path: string, content: Buffer): void
   }
   disk.rename(tempPath, path)
   disk.syncDirectorySync(parentOf(path))
+}
+
+/** Even ENOSPC is fatal here: the next sync would skip the pages that this one dropped. Throws `DiskError` if it cannot open the file. */
+export function syncFile(disk: Disk, path: string, done: Done): void {
+  const file = disk.open(path, 'read-write')
+  file.sync((error) => {
+    file.close()
+    done(asSyncFailure(error))
+  })
 }
 
 export class AtomicFile {

@@ -45,6 +45,35 @@ export function catchDiskError(work: () => void): DiskError | null {
   }
 }
 
+export type Done = (error: DiskError | null) => void
+
+/** Either calls `done` once, or throws `DiskError`. */
+export type Step = (done: Done) => void
+
+/** Runs the steps in order, up to the first that fails. */
+export function runSteps([step, ...rest]: readonly Step[], done: Done): void {
+  if (step === undefined) {
+    done(null)
+    return
+  }
+  let hasEnded = false
+  try {
+    step((error) => {
+      hasEnded = true
+      if (error === null) runSteps(rest, done)
+      else done(error)
+    })
+  } catch (thrown) {
+    if (hasEnded) throw thrown
+    done(toDiskError(thrown))
+  }
+}
+
+/** Rejects with `DiskError`. */
+export function awaitStep(step: Step): Promise<void> {
+  return new Promise((resolve, reject) => step((error) => (error === null ? resolve() : reject(error))))
+}
+
 /**
  * Returns the callback for `count` related calls. `done` receives the worst error after all have completed.
  *

@@ -80,13 +80,17 @@ export class PartitionLogStore implements LogStore {
     this.forgetLoss(topic, index)
   }
 
-  moveToStray(topic: string, index: number, hasCommitted: boolean): void {
+  moveToStray(topic: string, index: number, hasCommitted: boolean, done: () => void): void {
     const manager = this.#manager
     const log = manager.log(topic, index)
-    if (log === null) return
-    const remove = (): void => manager.remove(log, 'stray')
-    if (hasCommitted) manager.strays.keepCommitted(log, remove)
-    else remove()
+    if (log === null) done()
+    else
+      manager.strays.keep(log, hasCommitted, () => {
+        if (!manager.isRunning) return
+        // A recreated topic may have set the log aside already.
+        if (manager.log(topic, index) === log) manager.remove(log, 'stray')
+        done()
+      })
   }
 
   /** Deletes what is left of topics that were deleted while this broker was down. */

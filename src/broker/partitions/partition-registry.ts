@@ -62,7 +62,7 @@ export interface LogStore {
   forgetLoss(topic: string, index: number): void
   delete(topic: string, index: number): void
   /** Renames the log to `-stray`, so that `open` creates an empty one. `hasCommitted`: the leader lacks some of its committed records. */
-  moveToStray(topic: string, index: number, hasCommitted: boolean): void
+  moveToStray(topic: string, index: number, hasCommitted: boolean, done: () => void): void
   /** Whether any log directory is offline. */
   readonly hasOfflineDirectory: boolean
 }
@@ -113,6 +113,8 @@ export class PartitionRegistry {
   readonly #cluster: PartitionReplication
   /** Keyed by topic name and partition index. */
   readonly #unplaced = new Map<string, ReplicaWithoutLog>()
+  /** The replicas whose old log is still being synced, by topic id and index. They are opened again afterwards. */
+  readonly #movingToStray = new Set<string>()
   #placementRetryMs = 0
   #image: MetadataImage | null = null
   #impairments = NO_IMPAIRMENTS
@@ -390,6 +392,7 @@ export class PartitionRegistry {
       return
     }
 
+    if (known === undefined && this.#movingToStray.has(`${topicId}\0${index}`)) return
     const partition = known ?? this.#open(topicName, topicId, index, assigned, existed)
     if (partition === null) return
     if (assigned.replicas.length === 1) this.#replicated.delete(partition)
@@ -483,10 +486,16 @@ export class PartitionRegistry {
 
   #moveToStray(partition: Partition, hasCommitted: boolean): void {
     const { topic, topicId, index } = partition
-    const assigned = this.#image?.topics.get(topicId)?.partitions.get(index)
+    const key = `${topicId}\0${index}`
     this.#close(partition)
-    this.#store.moveToStray(topic, index, hasCommitted)
-    if (assigned !== undefined) this.#applyAssignment(topic, topicId, index, assigned, true)
+    this.#movingToStray.add(key)
+    this.#store.moveToStray(topic, index, hasCommitted, () => {
+      this.#movingToStray.delete(key)
+      const assigned = this.#image?.topics.get(topicId)?.partitions.get(index)
+      if (this.#image === null || assigned === undefined) return
+      this.#applyAssignment(topic, topicId, index, assigned, true)
+      this.#cluster.following.onImageApplied(this.#image)
+    })
   }
 
   #close(partition: Partition): void {

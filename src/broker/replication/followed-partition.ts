@@ -19,7 +19,7 @@ import { BATCH_HEADER_BYTES, baseOffset, lastOffsetDelta } from '../../protocol/
 import type { UnknownTaggedField } from '../../protocol/schema/field.ts'
 import type { World } from '../../runtime/world.ts'
 import type { ArrivalMark } from '../../storage/arrival/arrival-times.ts'
-import { appendFailure, type RecordsMemory } from '../../storage/log/append/append-outcome.ts'
+import type { RecordsMemory } from '../../storage/log/append/append-outcome.ts'
 import type { LogRestart } from '../fetch/follower-tags.ts'
 import { EMPTY_LOG_REPORT, writeLogReport } from '../partitions/log-report.ts'
 import type { Partition } from '../partitions/partition.ts'
@@ -371,16 +371,15 @@ export class FollowedPartition implements FollowerListener {
     assert(this.#records !== null, 'a follower appends only what it has fetched')
     const { bytes, memory, response } = this.#records
     const wallMs = this.#world.clock.wallMs()
-    const outcome = this.partition.log.inheritPurgeMark(response.purgeMark?.offset ?? 0)
-      ? this.partition.asFollower.append(
-          bytes,
-          this.#machine.leaderEpoch,
-          wallMs,
-          retain(memory),
-          this.leaderHighWatermark,
-          response.arrivals,
-        )
-      : appendFailure(errorCode.KAFKA_STORAGE_ERROR, "cannot store the leader's purged offset")
+    this.partition.log.inheritPurgeMark(response.purgeMark?.offset ?? 0)
+    const outcome = this.partition.asFollower.append(
+      bytes,
+      this.#machine.leaderEpoch,
+      wallMs,
+      retain(memory),
+      this.leaderHighWatermark,
+      response.arrivals,
+    )
     if (outcome.ok) {
       this.#releaseRecords()
       this.#metrics.bytesIn.add(outcome.sizeBytes)

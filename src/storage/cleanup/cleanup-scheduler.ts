@@ -118,7 +118,7 @@ export class CleanupScheduler {
   dropUploaded(): void {
     if (!this.#isRunning || this.#isDropping) return
     this.#isDropping = true
-    const maybeDrop = (log: Log): void => {
+    const maybeDrop = async (log: Log): Promise<void> => {
       const offset = log.config.tiering === null ? null : this.#roles.uploadedOffset(log)
       if (
         offset === null ||
@@ -127,18 +127,19 @@ export class CleanupScheduler {
         return
       // Retention skips a log with queued appends, and the next call must then come back to it.
       if (log.writtenOffset === log.logEndOffset) this.#droppedAt.set(log, offset)
-      this.#applyRetentionTo(log, false)
+      await this.#applyRetentionTo(log, false)
     }
     void this.#run(() => this.#forEachLog(maybeDrop)).then(() => {
       this.#isDropping = false
     })
   }
 
-  #applyRetentionTo(log: Log, rollsExpired: boolean): number {
+  #applyRetentionTo(log: Log, rollsExpired: boolean): Promise<number> {
     if (log.cleanup.isPaused) this.#postpone(log, rollsExpired)
     const endOffset = this.#roles.uploadedOffset(log)
     const uploaded = endOffset === null ? null : { endOffset, rollsExpired }
-    return log.cleanup.applyRetention(this.#clock.wallMs(), this.#roles.isFollower(log), uploaded)
+    const replica = { isFollower: this.#roles.isFollower(log), uploaded }
+    return new Promise((resolve) => log.cleanup.applyRetention(this.#clock.wallMs(), replica, resolve))
   }
 
   /** A restore point pauses cleanup for seconds, which must not delay retention by a whole interval. */
@@ -151,9 +152,9 @@ export class CleanupScheduler {
   async #applyPostponed(): Promise<void> {
     const due = new Map(this.#postponed)
     this.#postponed.clear()
-    await this.#forEachLog((log) => {
+    await this.#forEachLog(async (log) => {
       const rollsExpired = due.get(log)
-      if (this.#isRunning && rollsExpired !== undefined) this.#applyRetentionTo(log, rollsExpired)
+      if (this.#isRunning && rollsExpired !== undefined) await this.#applyRetentionTo(log, rollsExpired)
     })
   }
 
@@ -179,10 +180,10 @@ export class CleanupScheduler {
     if (this.#isRunning) this.#repeat(intervalMs, work)
   }
 
-  async #forEachLog(work: (log: Log) => void): Promise<void> {
+  async #forEachLog(work: (log: Log) => Promise<void> | void): Promise<void> {
     const slicer = new TimeSlicer(this.#clock)
     for (const log of [...this.#manager.logs()]) {
-      work(log)
+      await work(log)
       const pause = slicer.maybeYield()
       if (pause !== null) await pause
     }
@@ -191,19 +192,19 @@ export class CleanupScheduler {
   /** Returns the number of bytes freed. Only the scheduled rounds roll tiered logs, whose objects would otherwise be tiny. */
   async applyRetention(isScheduled = false): Promise<number> {
     let freedBytes = 0
-    await this.#forEachLog((log) => {
+    await this.#forEachLog(async (log) => {
       // Only a scheduled round comes late enough after a start to rely on the clock.
       if (isScheduled) log.arrivals.limitTo(log.state.environment.clock.wallMs())
-      freedBytes += this.#applyRetentionTo(log, isScheduled)
+      freedBytes += await this.#applyRetentionTo(log, isScheduled)
     })
     return freedBytes
   }
 
   /** Frees what the leaders have deleted, so that a follower's disk does not wait for a second retention interval. */
   async #followLeadersRetention(): Promise<void> {
-    await this.#forEachLog((log) => {
+    await this.#forEachLog(async (log) => {
       const hasDeletedRecords = log.logStartOffset > log.state.segments.first.baseOffset
-      if (hasDeletedRecords && this.#roles.isFollower(log)) this.#applyRetentionTo(log, false)
+      if (hasDeletedRecords && this.#roles.isFollower(log)) await this.#applyRetentionTo(log, false)
     })
   }
 

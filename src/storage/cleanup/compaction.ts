@@ -8,6 +8,7 @@
 
 import { BatchField, baseTimestamp, hasDeleteHorizon, maxTimestamp } from '../../protocol/records/batch.ts'
 import { TimeSlicer } from '../../runtime/scheduling/slices.ts'
+import { awaitStep } from '../disk-errors.ts'
 import type { LogSyncer } from '../log/append/log-syncer.ts'
 import type { LogState } from '../log/log-state.ts'
 import { findAbortedTransactions } from '../producers/aborted-transactions.ts'
@@ -117,7 +118,8 @@ export class Compaction {
 
   /** Rejects with `DiskError`, `CorruptBatchError` or `MalformedBatchError`. */
   async run(mapBytes: number): Promise<CompactionResult> {
-    finishSwaps(this.#state)
+    await finishSwaps(this.#state)
+    if (!this.#mayContinue()) return this.#result(null)
     const context = {
       state: this.#state,
       plan: this.#plan,
@@ -205,8 +207,10 @@ export class Compaction {
       await output.finish()
       if (!isValid()) return false
       this.#bytesAfter += cleaned.writtenBytes
-      if (this.#purgedOffset > 0) markPurged(this.#state, this.#purgedOffset)
-      allowGapsBelow(this.#state, dirtyKeys.endOffset)
+      if (this.#purgedOffset > 0) await awaitStep((done) => markPurged(this.#state, this.#purgedOffset, done))
+      if (!isValid()) return false
+      await awaitStep((done) => allowGapsBelow(this.#state, dirtyKeys.endOffset, done))
+      if (!isValid()) return false
       return await swapSegments(this.#state, this.#syncer, group, cleaned, isValid)
     } finally {
       transactions.onAbortRetained = () => {}

@@ -2,19 +2,18 @@
 
 import type { DiskError } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
-import { isTransient, toDiskError } from '../disk-errors.ts'
+import { awaitStep, isTransient, toDiskError } from '../disk-errors.ts'
 import type { LogSyncer } from '../log/append/log-syncer.ts'
 import { hasErasureDeadline } from '../log/log-config.ts'
 import { dueOffsetOf, type LogState } from '../log/log-state.ts'
 import { syncEpochs } from '../log/metadata-files.ts'
 import type { LogIntegrity } from '../scrub/log-integrity.ts'
 import { CorruptBatchError } from '../segment/segment-scan-async.ts'
+import { Semaphore } from '../semaphore.ts'
 import { Compaction, type CompactionBounds, type CompactionResult, cleanableSegments } from './compaction.ts'
 import { type CleaningPlan, planCleaning } from './compaction-plan.ts'
 import { MalformedBatchError } from './key-scan.ts'
-import { inheritPurgeMark } from './purge-mark.ts'
-import { applyRetention } from './retention.ts'
-import type { UploadedPrefix } from './retention-plan.ts'
+import { applyRetention, type ReplicaFacts } from './retention.ts'
 
 export interface CleanedLog {
   readonly state: LogState
@@ -43,6 +42,7 @@ export class LogCleanup {
   #malformedOffset = -1
   #lastTombstoneOffset = -1
   #pauseCount = 0
+  readonly #retentions = new Semaphore(1)
   #isRewriting = false
   #purgeableMs: number | null = null
 
@@ -83,13 +83,6 @@ export class LogCleanup {
     if (!isTransient(error)) this.#owner.diskFailed(error)
   }
 
-  /** See `PartitionLog.inheritPurgeMark`. */
-  inheritPurgeMark(sourceOffset: number): boolean {
-    const { state } = this.#log
-    if (Math.max(sourceOffset, state.purgeMark.offset) <= state.logEndOffset) return true
-    return this.#tryRun(() => inheritPurgeMark(state, sourceOffset)) !== null
-  }
-
   /** See `PartitionLog.pauseCleanup`. */
   pauseCleanup(): () => void {
     this.#pauseCount++
@@ -100,18 +93,26 @@ export class LogCleanup {
     return this.#pauseCount > 0
   }
 
-  /** Returns the number of bytes freed. */
-  applyRetention(nowMs: number, isFollower = false, uploaded: UploadedPrefix | null = null): number {
+  /** `done` gets the number of bytes freed. A call waits for the earlier ones. */
+  applyRetention(nowMs: number, replica: ReplicaFacts, done: (freedBytes: number) => void): void {
     const { state } = this.#log
     const { volume } = state.environment
-    const isUrgent = uploaded === null ? volume.isFull : volume.isNearlyFull
-    if (this.#pauseCount > 0 && !isUrgent) return 0
+    const isUrgent = (): boolean => (replica.uploaded === null ? volume.isFull : volume.isNearlyFull)
+    const mayDelete = (): boolean =>
+      !this.#log.isOffline && !this.#log.isClosing && (!this.isPaused || isUrgent())
 
-    const startBefore = state.logStartOffset
-    const freedBytes = this.#tryRun(() => applyRetention(this.#log, nowMs, { isFollower, uploaded }))
-    if (uploaded !== null && isUrgent) volume.runRemovals()
-    if (state.logStartOffset !== startBefore) this.#owner.logStartMoved()
-    return freedBytes ?? 0
+    this.#retentions.acquire(() => {
+      const startBefore = state.logStartOffset
+      const onEnded = (error: DiskError | null, freedBytes: number): void => {
+        if (error !== null) this.#onDiskError(error)
+        if (replica.uploaded !== null && isUrgent()) volume.runRemovals()
+        if (state.logStartOffset !== startBefore) this.#owner.logStartMoved()
+        this.#retentions.release()
+        done(freedBytes)
+      }
+      if (mayDelete()) applyRetention(this.#log, nowMs, replica, mayDelete, onEnded)
+      else onEnded(null, 0)
+    })
   }
 
   /** Since when the oldest compacted tombstone may be purged. Infinity if there is none, and null before this log's first compaction. */
@@ -187,10 +188,12 @@ export class LogCleanup {
       return !isOffline && !isClosing && !isTruncating && state.truncationCount === truncationCount
     }
     try {
-      if (!syncEpochs(state)) return null
-      const result = await this.rewriteExclusively(() =>
-        new Compaction(state, syncer, mayContinue, plan, bounds).run(mapBytes),
-      )
+      const result = await this.rewriteExclusively(async () => {
+        await awaitStep((done) => syncEpochs(state, done))
+        return mayContinue()
+          ? await new Compaction(state, syncer, mayContinue, plan, bounds).run(mapBytes)
+          : null
+      })
       // A slow follower can keep a tombstone past its horizon. That must not make the log due again at once.
       if (result !== null && result.cleanedOffset !== null) {
         this.#purgeableMs = Math.max(result.nextHorizonMs, bounds.nowMs)

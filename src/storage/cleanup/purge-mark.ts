@@ -12,8 +12,9 @@
  * with the gaps. The mark is durable before the gaps exist.
  */
 
-import { readSmallFile, replaceFileSync } from '../atomic-file.ts'
+import { readSmallFile } from '../atomic-file.ts'
 import { hasValidParity, offsetWithParity } from '../checksums/text-checksum.ts'
+import type { Done } from '../disk-errors.ts'
 import { type LogState, type PurgeMark, pathIn } from '../log/log-state.ts'
 
 export const PURGED_OFFSET_FILE = 'purged-offset-checkpoint'
@@ -33,32 +34,54 @@ export function decodePurgedOffset(content: Buffer | null): number | null {
 export function loadPurgeMark(state: LogState): void {
   const content = readSmallFile(state.environment.disk, pathIn(state, PURGED_OFFSET_FILE))
   state.purgeMark = { offset: decodePurgedOffset(content) ?? state.logEndOffset, count: 0 }
+  state.savedPurgeOffset = state.purgeMark.offset
 }
 
-/** Call before the purged records disappear. `endOffset` follows the last of them. Throws `DiskError`. */
-export function markPurged(state: LogState, endOffset: number): void {
-  const { offset, count } = state.purgeMark
-  if (endOffset > offset) writeOffset(state, endOffset)
-  state.purgeMark = { offset: Math.max(offset, endOffset), count: count + 1 }
+/** Call before the purged records disappear. `endOffset` follows the last of them. After an error, they must stay. */
+export function markPurged(state: LogState, endOffset: number, done: Done): void {
+  const { purgeMark: before, savedPurgeOffset } = state
+  const raised = { offset: Math.max(before.offset, endOffset), count: before.count + 1 }
+  state.purgeMark = raised
+  savePurgeMark(state, (error) => {
+    // Appends need not wait for this mark. If the file has it all the same, a copy restarts needlessly.
+    if (error !== null && state.purgeMark === raised && !state.purgeFile.isWriting) {
+      state.purgeMark = before
+      state.savedPurgeOffset = savedPurgeOffset
+    }
+    done(error)
+  })
 }
 
 /**
  * Call before appending from a log that is purged below `sourceOffset`. The part of the old mark above the log end
- * offset is dropped: it described records that were truncated or never copied. Throws `DiskError`.
+ * offset is dropped: it described records that were truncated or never copied. The log saves the mark before it writes those appends.
  */
 export function inheritPurgeMark(state: LogState, sourceOffset: number): void {
   const { purgeMark, logEndOffset } = state
   const keptOffset = Math.min(purgeMark.offset, logEndOffset)
   const offset = sourceOffset > logEndOffset ? sourceOffset : keptOffset
-  if (offset === purgeMark.offset) return
-  writeOffset(state, offset)
-  state.purgeMark = { ...purgeMark, offset }
+  if (offset !== purgeMark.offset) state.purgeMark = { ...purgeMark, offset }
 }
 
-function writeOffset(state: LogState, offset: number): void {
-  replaceFileSync(
-    state.environment.disk,
-    pathIn(state, PURGED_OFFSET_FILE),
-    Buffer.from(`0\n${offsetWithParity(offset)}\n`),
+export function isPurgeMarkSaved({ purgeMark, savedPurgeOffset }: LogState): boolean {
+  return purgeMark.offset === savedPurgeOffset
+}
+
+export function savePurgeMark(state: LogState, done: Done): void {
+  if (isPurgeMarkSaved(state)) {
+    done(null)
+    return
+  }
+  let offset = -1
+  const content = (): Buffer => {
+    offset = state.purgeMark.offset
+    state.savedPurgeOffset = -1
+    return Buffer.from(`0\n${offsetWithParity(offset)}\n`)
+  }
+  state.purgeFile.replace(content, done, (write, ended) =>
+    write((error) => {
+      if (error === null) state.savedPurgeOffset = offset
+      ended(error)
+    }),
   )
 }

@@ -1,8 +1,10 @@
 /** Executes the retention plan of one log. */
 
+import type { DiskError } from '../../runtime/disk.ts'
+import { catchDiskError, runSteps, type Step } from '../disk-errors.ts'
 import type { LogSyncer } from '../log/append/log-syncer.ts'
 import type { LogState } from '../log/log-state.ts'
-import { advanceLogStart, dueOffsetOf } from '../log/log-state.ts'
+import { advanceLogStart, afterSwap, dueOffsetOf } from '../log/log-state.ts'
 import { syncOrDropEpochs } from '../log/metadata-files.ts'
 import { syncLogStartSnapshot } from '../producers/log-start-snapshot.ts'
 import { pruneSnapshots } from '../producers/producer-replay.ts'
@@ -49,6 +51,10 @@ export function retentionInputOf(
   }
 }
 
+function onReplica(input: RetentionInput, { config }: LogState, replica: ReplicaFacts): RetentionInput {
+  return { ...input, ...replica, config: { ...config, ...(replica.uploaded !== null && config.tiering) } }
+}
+
 /**
  * Verifies the time index of each segment that would be deleted by age. If one is wrong, rebuilds it and
  * plans again. A large segment then waits for a later round.
@@ -57,15 +63,14 @@ function verifiedPlan(
   state: LogState,
   isCorrupt: boolean,
   nowMs: number,
-  { isFollower, uploaded }: ReplicaFacts,
+  replica: ReplicaFacts,
 ): RetentionPlan {
-  const config = { ...state.config, ...(uploaded !== null && state.config.tiering) }
   const verified = new Set<Segment>()
   for (;;) {
-    const input = { ...retentionInputOf(state, isCorrupt, nowMs, true), config, isFollower, uploaded }
+    const input = onReplica(retentionInputOf(state, isCorrupt, nowMs, true), state, replica)
     const plan = planRetention(input)
     if (plan.deleteCount === 0) return plan
-    const ignoringAge = planRetention({ ...input, config: { ...config, retentionMs: -1 } })
+    const ignoringAge = planRetention({ ...input, config: { ...input.config, retentionMs: -1 } })
     const candidates = state.segments.all
       .slice(ignoringAge.deleteCount, plan.deleteCount)
       .filter((segment) => !verified.has(segment))
@@ -78,27 +83,71 @@ function verifiedPlan(
   }
 }
 
-/** Returns the number of bytes freed. Throws `DiskError`. */
-export function applyRetention(log: RetainedLog, nowMs: number, replica: ReplicaFacts): number {
-  const { state, syncer, corruption } = log
-  // Skip this round while appends are queued, or while the syncs below would block the event loop.
-  if (state.writtenOffset !== state.logEndOffset || state.environment.volume.isStalled) return 0
-  const plan = verifiedPlan(state, corruption !== null, nowMs, replica)
-  if ((plan.deleteCount === 0 && !plan.rollsFirst) || !syncOrDropEpochs(state)) return 0
-
-  if (plan.rollsFirst) log.roll(nowMs)
-  if (plan.deleteCount === 0) return 0
-  const { segments, environment } = state
-  const { active } = segments
-  if (!active.hasLog) {
-    // The name of the active segment preserves the log end offset, so it must be durable before the others
-    // are deleted.
-    active.createFile()
-    environment.disk.syncDirectorySync(state.dir)
+/**
+ * Syncs what must outlast the expired segments, and then deletes them. The log goes on meanwhile, so the deletion is skipped unless it
+ * is still right: `mayDelete` must hold, and a new plan must agree. `done` gets the number of bytes freed.
+ */
+export function applyRetention(
+  log: RetainedLog,
+  nowMs: number,
+  replica: ReplicaFacts,
+  mayDelete: () => boolean,
+  done: (error: DiskError | null, freedBytes: number) => void,
+): void {
+  const { state } = log
+  const { segments, truncationCount, removalCount } = state
+  let deleteCount = 0
+  let logStartOffset = 0
+  const failure = catchDiskError(() => {
+    // Skip this round while appends are queued, or while its syncs would hold up the other logs.
+    if (state.writtenOffset !== state.logEndOffset || state.environment.volume.isStalled) return
+    const plan = verifiedPlan(state, log.corruption !== null, nowMs, replica)
+    deleteCount = plan.deleteCount
+    logStartOffset = plan.logStartOffset
+    if (plan.rollsFirst) log.roll(nowMs)
+    // The name of the active segment preserves the log end offset, so it must be durable before the others are deleted.
+    if (deleteCount > 0 && !segments.active.hasLog) segments.active.createFile()
+  })
+  if (failure !== null || deleteCount === 0) {
+    done(failure, 0)
+    return
   }
 
-  syncLogStartSnapshot(state, segments.at(plan.deleteCount)?.baseOffset ?? active.baseOffset)
-  unmarkFirstSegment(state)
+  const { markedFirstOffset } = state
+  const keptOffset = (segments.at(deleteCount) ?? segments.active).baseOffset
+  const isUnchanged = (): boolean =>
+    mayDelete() &&
+    state.truncationCount === truncationCount &&
+    state.removalCount === removalCount &&
+    state.markedFirstOffset === markedFirstOffset
+  let freedBytes = 0
+  const steps: Step[] = [
+    (next) => syncOrDropEpochs(state, next),
+    (next) => syncLogStartSnapshot(state, keptOffset, next),
+    // Its sync of the directory also covers the snapshot and the active segment.
+    (next) => unmarkFirstSegment(state, next),
+    (next) => afterSwap(state, () => next(null)),
+    (next) => {
+      const input = onReplica(retentionInputOf(state, log.corruption !== null, nowMs), state, replica)
+      if (planRetention(input).deleteCount >= deleteCount)
+        freedBytes = deleteSegments(log, { deleteCount, logStartOffset }, replica)
+      next(null)
+    },
+  ]
+  runSteps(
+    steps.map((step) => (next) => (isUnchanged() ? step(next) : done(null, 0))),
+    (error) => done(error, freedBytes),
+  )
+}
+
+/** Returns the number of bytes freed. Throws `DiskError`. */
+function deleteSegments(
+  { state, syncer }: RetainedLog,
+  plan: Pick<RetentionPlan, 'deleteCount' | 'logStartOffset'>,
+  replica: ReplicaFacts,
+): number {
+  const { segments, environment } = state
+  state.markedFirstOffset = null
   const deleted = segments.all.slice(0, plan.deleteCount)
   let freedBytes = 0
   for (const segment of deleted) {

@@ -7,9 +7,10 @@
  * 3. Rename the old files to `.deleted`.
  * 4. Remove the `.swap` suffix.
  */
-import { toDiskError } from '../disk-errors.ts'
+import { assert } from '../../common/assert.ts'
+import { awaitStep, toDiskError } from '../disk-errors.ts'
 import type { LogSyncer } from '../log/append/log-syncer.ts'
-import type { LogState } from '../log/log-state.ts'
+import { type LogState, syncLogDirectory } from '../log/log-state.ts'
 import type { PooledFile } from '../segment/open-files.ts'
 import type { Segment } from '../segment/segment.ts'
 import { deleteSegmentFiles } from '../segment/segment-deletion.ts'
@@ -52,13 +53,13 @@ function renameToLive(state: LogState, segment: Segment): void {
 
 /**
  * Completes swaps whose final renames failed on a full disk. This must precede a compaction, because recovery
- * discards `.swap` files at or above a `.cleaned` file. Throws `DiskError`.
+ * discards `.swap` files at or above a `.cleaned` file. Rejects with `DiskError`.
  */
-export function finishSwaps(state: LogState): void {
+export async function finishSwaps(state: LogState): Promise<void> {
   const unfinished = state.segments.all.filter(({ log }) => log.path.endsWith(SWAP))
   if (unfinished.length === 0) return
   for (const segment of unfinished) renameToLive(state, segment)
-  state.environment.disk.syncDirectorySync(state.dir)
+  await awaitStep((done) => syncLogDirectory(state, done))
 }
 
 /**
@@ -79,17 +80,27 @@ export async function swapSegments(
     await new Promise<void>((resolve) => journal.release(replaced, resolve))
   if (!isValid()) return false
 
-  for (const file of files) rename(state, file, CLEANED, SWAP)
-  // Do not yield between the first rename and the last. A restart would complete the swap and undo a
-  // truncation that ran in between.
-  state.environment.disk.syncDirectorySync(state.dir)
-  state.segments.replace(replaced, cleaned)
-  for (const segment of replaced) syncer.forget(segment)
-  cleaned.indexesUnsynced = false
-  syncer.markDirChanged()
-  deleteSegmentFiles(state, replaced, cleaned.baseOffset)
-  renameToLive(state, cleaned)
-  return true
+  // A restart would complete the swap, and undo a truncation or a deletion that ran between the first rename and the last. So those wait.
+  const waiters: (() => void)[] = []
+  assert(state.swapWaiters === null, 'a log has one swap at a time')
+  state.swapWaiters = waiters
+  try {
+    for (const file of files) rename(state, file, CLEANED, SWAP)
+    await awaitStep((done) => syncLogDirectory(state, done))
+    if (syncer.isStopped) return false
+
+    state.segments.replace(replaced, cleaned)
+    for (const segment of replaced) syncer.forget(segment)
+    cleaned.indexesUnsynced = false
+    syncer.markDirChanged()
+    deleteSegmentFiles(state, replaced, cleaned.baseOffset)
+    renameToLive(state, cleaned)
+    return true
+  } finally {
+    if (!state.segments.all.includes(cleaned)) removeCleaned(state, cleaned)
+    state.swapWaiters = null
+    for (const waiter of waiters) waiter()
+  }
 }
 
 /**

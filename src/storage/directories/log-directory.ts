@@ -9,8 +9,9 @@ import { type DirectoryLock, type DiskError, joinPath } from '../../runtime/disk
 import { limits } from '../../runtime/limits.ts'
 import { RateLimitedWarning } from '../../runtime/rate-limited-warning.ts'
 import type { World } from '../../runtime/world.ts'
-import { parentOf, readSmallFile, replaceFileSync } from '../atomic-file.ts'
+import { AtomicFile, parentOf, readSmallFile, replaceFileSync } from '../atomic-file.ts'
 import { type DescribedLog, descriptionEntry, type PartitionOffset } from '../checkpoint-format.ts'
+import type { Done } from '../disk-errors.ts'
 import { catchDiskError, isTransient, toDiskError } from '../disk-errors.ts'
 import { forEachLimited } from '../for-each-limited.ts'
 import { Journal } from '../journal/journal.ts'
@@ -40,7 +41,7 @@ import {
   type MetaProperties,
 } from './meta-properties.ts'
 import { partitionDirName } from './partition-dir-names.ts'
-import { NEW_LOG_FILE, StaleCheckpoints } from './stale-checkpoints.ts'
+import { removeNewMarker, StaleCheckpoints } from './stale-checkpoints.ts'
 import { SyncedEpochs } from './synced-epochs.ts'
 
 export type DirectoryWorld = Pick<World, 'clock' | 'disk' | 'log' | 'random'> & { readonly volumes?: Volumes }
@@ -107,7 +108,8 @@ export class LogDirectory {
       volume: world.volumes?.of(path) ?? unmonitoredVolume(world.clock),
       directoryPath: path,
       directoryFailed: (error) => this.fail(error),
-      markJournal: (hasJournal) => this.#markJournal(hasJournal),
+      markJournal: (hasJournal, done) => this.#markJournal(hasJournal, done),
+      unmarkJournalSync: () => this.#unmarkJournalSync(),
     }
     this.environment = {
       ...shared,
@@ -227,18 +229,27 @@ export class LogDirectory {
     this.#properties = properties
   }
 
-  #markJournal(hasJournal: boolean): void {
-    if (this.#properties === null || !(hasJournal || this.#properties.hasJournal)) return
+  #markJournal(hasJournal: boolean, done: Done): void {
+    if (this.#properties === null || !(hasJournal || this.#properties.hasJournal)) {
+      done(null)
+      return
+    }
     const properties = { ...this.#properties, hasJournal }
     // A failed write may have replaced the file, so assume that `hasJournal` is set on disk until a write has cleared it.
     this.#properties = { ...properties, hasJournal: true }
     this.#storedProperties = null
-    replaceFileSync(
-      this.#world.disk,
-      joinPath(this.path, META_PROPERTIES_FILE),
-      encodeMetaProperties(properties),
+    // The journal has one operation in flight, so these writes do not overlap.
+    new AtomicFile(this.#world.disk, joinPath(this.path, META_PROPERTIES_FILE)).replace(
+      () => encodeMetaProperties(properties),
+      (error) => {
+        if (error === null) this.#properties = properties
+        done(error)
+      },
     )
-    this.#properties = properties
+  }
+
+  #unmarkJournalSync(): void {
+    if (this.#properties?.hasJournal) this.updateProperties({ ...this.#properties, hasJournal: false })
   }
 
   /** Replays the journal, reads the checkpoints and durably removes the clean-shutdown marker. Throws `DiskError`. */
@@ -514,9 +525,7 @@ export class LogDirectory {
       return
     }
     try {
-      this.#world.disk.remove(joinPath(state.dir, NEW_LOG_FILE))
-      this.#world.disk.syncDirectory(state.dir, (error) => {
-        state.hasNewMarker = error !== null
+      removeNewMarker(state, (error) => {
         // A log that was deleted meanwhile no longer has this path.
         if (error !== null && !isTransient(error) && !log.isOffline) this.fail(error)
         done()

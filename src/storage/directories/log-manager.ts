@@ -3,6 +3,7 @@
  *
  * A failed directory takes only its own partitions offline. The caller decides which partitions should exist.
  */
+import { assert } from '../../common/assert.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import { type DiskError, joinPath } from '../../runtime/disk.ts'
 import { randomUuid } from '../../runtime/random.ts'
@@ -444,26 +445,19 @@ export class LogManager {
       // The checkpoint may already hold the future log's start offset.
       directory.staleEntries.onLogRemoved(key)
     }
-    // A stray may be the last copy, so sync its segments: a journal replay would not find them under the new name.
-    if (kind === 'stray')
-      for (const { log: file, isRetired } of log.syncer.journalTail.heldSegments)
-        if (!isRetired) directory.tryIo(() => file.use().syncSync())
     log.retire()
     this.#deleter.moveAside(directory, log, kind)
   }
 
-  /** Also syncs the rename, so that a power failure cannot bring the log back beside its replacement. */
+  /** Also syncs the rename, so that a later power failure cannot bring the log back beside its replacement. */
   #retireDurably(log: Log): void {
     this.#retire(log, 'delete')
     const directory = this.#directoryOf.get(log)
     if (directory === undefined || directory.isOffline) return
-    try {
-      this.#world.disk.syncDirectorySync(directory.path)
-    } catch (thrown) {
-      // After a transient error the log may come back. Startup then picks the newer of the two.
-      const error = toDiskError(thrown)
-      if (!isTransient(error)) directory.fail(error)
-    }
+    // Until then, and after a transient error, the log may come back. Startup then picks the newer of the two.
+    directory.environment.directorySyncer.request((error) => {
+      if (error !== null && !isTransient(error)) directory.fail(error)
+    })
   }
 
   /** Creates the destination log of a log directory move (AlterReplicaLogDirs, KIP-113). */
@@ -497,17 +491,20 @@ export class LogManager {
     }
   }
 
-  /**
-   * Replaces the current log with its caught-up future log, and deletes the old one. Returns the new log, or
-   * null if there is no future log or its directory cannot be renamed now.
-   */
-  promoteFuture(topic: string, partition: number): Log | null {
-    const key = partitionDirName(topic, partition)
-    const future = this.futureLog(topic, partition)
-    const directory = future === null ? undefined : this.#directoryOf.get(future)
-    if (future === null || directory === undefined) return null
-    const old = this.log(topic, partition)
-    if (directory.isOffline || !renameFutureDir(this.#world, directory, future)) return null
+  /** Gives the future log's directory the partition's name. `done` gets whether the log can be promoted. */
+  preparePromotion(future: Log, done: (isPrepared: boolean) => void): void {
+    const directory = this.#directoryOf.get(future)
+    if (directory === undefined || directory.isOffline) done(false)
+    else renameFutureDir(this.#world, directory, future, done)
+  }
+
+  /** Replaces the current log with its caught-up future log, and deletes the old one. Call after `preparePromotion`. */
+  promote(future: Log): Log {
+    const key = partitionDirName(future.topic, future.partition)
+    const directory = this.#directoryOf.get(future)
+    assert(directory?.futureLogs.get(key) === future, 'only a future log is promoted')
+    assert(future.state.dir === joinPath(directory.path, key), "a promoted log has the partition's directory")
+    const old = this.log(future.topic, future.partition)
     directory.futureLogs.delete(key)
     if (old !== null) this.#retireDurably(old)
     future.setHighWatermark(old?.highWatermark ?? future.logEndOffset)

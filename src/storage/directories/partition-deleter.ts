@@ -7,7 +7,7 @@
  */
 import { type DiskError, joinPath } from '../../runtime/disk.ts'
 import type { World } from '../../runtime/world.ts'
-import { catchDiskError, isTransient, toDiskError } from '../disk-errors.ts'
+import { catchDiskError, isTransient } from '../disk-errors.ts'
 import type { Log } from '../log/log.ts'
 import { onDirRenamed } from '../log/log-state.ts'
 import { markDeleted } from './deletion-marker.ts'
@@ -37,22 +37,19 @@ export class PartitionDeleter {
   }
 
   /** The log must be retired, so that nothing writes to its directory. */
-  moveAside(directory: LogDirectory, log: Log, kind: 'delete' | 'stray'): void {
+  moveAside(directory: LogDirectory, log: Log, kind: 'delete' | 'stray', hasFreedSpace = false): void {
     if (directory.isOffline) return
     const { clock, random } = this.#world
     const uniqueId = random.bytes(16).toString('hex')
     const target = joinPath(directory.path, suffixedDirName(log.topic, log.partition, kind, uniqueId))
-    let error = this.#rename(log, target)
-    if (error !== null && isTransient(error) && kind === 'delete') {
-      this.#freeSpace(log)
-      error = this.#rename(log, target)
-    }
+    const error = this.#rename(log, target)
     if (error !== null) {
-      if (isTransient(error))
-        clock.schedule(DIRECTORY_RENAME_RETRY_MS, () => {
-          if (this.#logs.isRunning && this.#stillOwnsDir(log)) this.moveAside(directory, log, kind)
-        })
-      else directory.fail(error)
+      const retry = (isFreed: boolean): void => {
+        if (this.#logs.isRunning && this.#stillOwnsDir(log)) this.moveAside(directory, log, kind, isFreed)
+      }
+      if (!isTransient(error)) directory.fail(error)
+      else if (kind === 'delete' && !hasFreedSpace) this.#freeSpace(log, () => retry(true))
+      else clock.schedule(DIRECTORY_RENAME_RETRY_MS, () => retry(false))
       return
     }
     directory.environment.checkpointsChanged()
@@ -67,12 +64,16 @@ export class PartitionDeleter {
   }
 
   /** Frees disk space for the rename by deleting the segments. Otherwise the disk might stay full for good. */
-  #freeSpace(log: Log): void {
+  #freeSpace(log: Log, done: () => void): void {
     log.closeFiles()
     const { dir } = log.state
-    if (!this.#tryRemove(dir, () => markDeleted(this.#world.disk, dir))) return
-    for (const { log: file } of log.state.segments.all)
-      this.#tryRemove(file.path, () => this.#world.disk.remove(file.path))
+    markDeleted(this.#world.disk, dir, (error) => {
+      if (error !== null) this.#warn(dir, error)
+      else if (this.#logs.isRunning && this.#stillOwnsDir(log))
+        for (const { log: file } of log.state.segments.all)
+          this.#tryRemove(file.path, () => this.#world.disk.remove(file.path))
+      done()
+    })
   }
 
   /** False if a new log of the same partition has already moved the directory aside. */
@@ -94,17 +95,15 @@ export class PartitionDeleter {
     })
   }
 
-  #tryRemove(path: string, removal: () => void): boolean {
-    try {
-      removal()
-      return true
-    } catch (error) {
-      const { code } = toDiskError(error)
-      this.#world.log.warn('Could not remove the files of a deleted partition; the next startup will retry', {
-        path,
-        code,
-      })
-      return false
-    }
+  #tryRemove(path: string, removal: () => void): void {
+    const failure = catchDiskError(removal)
+    if (failure !== null) this.#warn(path, failure)
+  }
+
+  #warn(path: string, { code }: DiskError): void {
+    this.#world.log.warn('Could not remove the files of a deleted partition; the next startup will retry', {
+      path,
+      code,
+    })
   }
 }

@@ -1,7 +1,7 @@
 /** Resolves which log owns a partition's directory name within a log directory. */
 import { type Disk, joinPath } from '../../runtime/disk.ts'
 import type { Random } from '../../runtime/random.ts'
-import { isTransient, toDiskError } from '../disk-errors.ts'
+import { isTransient, runSteps, type Step } from '../disk-errors.ts'
 import type { Log } from '../log/log.ts'
 import { readTopicId } from '../log/metadata-files.ts'
 import type { LogDirectory } from './log-directory.ts'
@@ -50,34 +50,42 @@ export function moveStrayDirAside(
 }
 
 /**
- * Renames a future log to the partition's directory. Returns false if the caller must retry, for example
- * while the checkpoint files have entries of an earlier log, or if the log directory has failed.
+ * Durably renames a future log to the partition's directory. Until it is promoted, a restart finds two logs, and takes the one that is
+ * ahead. `done` gets false if the caller must retry, for example while the checkpoint files have entries of an earlier log, or if the
+ * log directory has failed.
  */
-export function renameFutureDir(world: DirWorld, directory: LogDirectory, future: Log): boolean {
+export function renameFutureDir(
+  world: DirWorld,
+  directory: LogDirectory,
+  future: Log,
+  done: (isRenamed: boolean) => void,
+): void {
   const { topic, partition, state } = future
   const name = partitionDirName(topic, partition)
   const dir = joinPath(directory.path, name)
-  try {
-    // After a failed sync, the directory already has its new name.
-    if (state.dir !== dir) {
-      if (directory.staleEntries.has(name)) {
-        // Wait for a checkpoint. A `.new` marker would also hide the future log's checkpointed start offset.
-        directory.environment.checkpointsChanged()
-        directory.checkpoint()
-        return false
-      }
-      // For the same reason, remove a marker that startup added when it found the directory empty.
-      removeNewMarker(world.disk, state)
-      if (!moveStrayDirAside(world, directory.path, topic, partition)) return false
-      if (!future.renameDir(dir)) return false
-    }
-    world.disk.syncDirectorySync(directory.path)
-    return true
-  } catch (thrown) {
-    const error = toDiskError(thrown)
-    if (!isTransient(error)) directory.fail(error)
-    return false
+  // After a failed sync, the directory already has its new name.
+  if (state.dir !== dir && directory.staleEntries.has(name)) {
+    // Wait for a checkpoint. A `.new` marker would also hide the future log's checkpointed start offset.
+    directory.environment.checkpointsChanged()
+    directory.checkpoint()
+    done(false)
+    return
   }
+
+  // For the same reason, remove a marker that startup added when it found the directory empty.
+  const removeMarker: Step = (next) => (state.hasNewMarker ? removeNewMarker(state, next) : next(null))
+  const rename: Step = (next) => {
+    const isRenamed =
+      !future.isOffline &&
+      (state.dir === dir ||
+        (moveStrayDirAside(world, directory.path, topic, partition) && future.renameDir(dir)))
+    if (isRenamed) world.disk.syncDirectory(directory.path, next)
+    else next(null)
+  }
+  runSteps([removeMarker, rename], (error) => {
+    if (error !== null && !isTransient(error) && !future.isOffline) directory.fail(error)
+    done(error === null && !future.isOffline && state.dir === dir)
+  })
 }
 
 /**

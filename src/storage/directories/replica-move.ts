@@ -12,7 +12,8 @@ import { limits } from '../../runtime/limits.ts'
 import { catchDiskError, isTransient } from '../disk-errors.ts'
 import type { Log } from '../log/log.ts'
 import type { PurgeMark } from '../log/log-state.ts'
-import { inheritProducers } from '../producers/log-start-snapshot.ts'
+import { failDirectoryOnError } from '../log/log-state.ts'
+import { adoptProducers, storeInheritedProducers } from '../producers/log-start-snapshot.ts'
 import type { ProducerEntry } from '../producers/producer-entry.ts'
 import { producersAsOf } from '../producers/producer-replay.ts'
 import type { LogManager } from './log-manager.ts'
@@ -34,6 +35,9 @@ export class ReplicaMove {
   /** The source's purge mark when the future log was last empty. */
   #copiedMark: PurgeMark | null = null
   #isEnded = false
+  #isPrepared = false
+  /** The future log's `truncationCount` when it got the source's producer state. */
+  #inheritedAt = -1
 
   /** The future log must exist, possibly from before a restart. `done` is called once. */
   constructor(
@@ -165,16 +169,26 @@ export class ReplicaMove {
     })
   }
 
-  /** Copies the state of producers whose batches were deleted. Returns false after scheduling a retry. */
-  #copyProducerState(source: Log, future: Log): boolean {
-    if (future.sizeBytes > 0) return true
+  /** Copies the state of producers whose batches were deleted. Returns false if that is pending. `next` or a retry then follows. */
+  #copyProducerState(source: Log, future: Log, next: () => void): boolean {
+    const { state, logEndOffset: offset } = future
+    if (future.sizeBytes > 0 || this.#inheritedAt === state.truncationCount) return true
     let known: readonly ProducerEntry[] = []
-    const isDone =
-      this.#tryRun(source, () => {
-        known = producersAsOf(source.state, future.logEndOffset)
-      }) && this.#tryRun(future, () => inheritProducers(future.state, known))
-    if (!isDone) this.#scheduleStep(REPLICA_MOVE_RETRY_MS)
-    return isDone
+    const isRead = this.#tryRun(source, () => {
+      known = producersAsOf(source.state, offset)
+    })
+    if (isRead && known.length === 0) return true
+
+    if (!isRead) this.#scheduleStep(REPLICA_MOVE_RETRY_MS)
+    else
+      storeInheritedProducers(state, known, offset, (error) => {
+        failDirectoryOnError(state)(error)
+        if (error !== null) return this.#scheduleStep(REPLICA_MOVE_RETRY_MS)
+        adoptProducers(state, known, offset)
+        this.#inheritedAt = state.truncationCount
+        next()
+      })
+    return false
   }
 
   /** Restarts a copy that may have missed a purged tombstone or marker. Returns false after scheduling the next step. */
@@ -184,9 +198,8 @@ export class ReplicaMove {
       future.truncateFullyAndStartAt(logStartOffset, () => this.#scheduleStep())
       return false
     }
-    const isInherited = future.inheritPurgeMark(purgeMark.offset)
-    if (!isInherited) this.#scheduleStep(REPLICA_MOVE_RETRY_MS)
-    return isInherited
+    future.inheritPurgeMark(purgeMark.offset)
+    return true
   }
 
   #append(source: Log, future: Log, bytes: Buffer): void {
@@ -195,7 +208,8 @@ export class ReplicaMove {
       this.#scheduleStep()
       return
     }
-    if (!this.#followPurgeMark(source, future) || !this.#copyProducerState(source, future)) return
+    if (!this.#followPurgeMark(source, future)) return
+    if (!this.#copyProducerState(source, future, () => this.#append(source, future, bytes))) return
     const nowMs = this.#clock.wallMs()
     const arrivals = source.arrivals.between(future.logEndOffset, source.writtenOffset)
     const leaderEpoch = Number.MAX_SAFE_INTEGER
@@ -219,9 +233,13 @@ export class ReplicaMove {
       future.state.environment.saveLogStarts(() => this.#scheduleStep())
       return
     }
-    if (!this.#copyProducerState(source, future)) return
-    const log = this.#manager.promoteFuture(this.#topic, this.#partition)
-    if (log === null) this.#scheduleStep(REPLICA_MOVE_RETRY_MS)
-    else this.#end({ kind: 'moved', log })
+    if (!this.#copyProducerState(source, future, () => this.#scheduleStep())) return
+    if (this.#isPrepared) this.#end({ kind: 'moved', log: this.#manager.promote(future) })
+    // The source goes on during that sync, so the next step compares the logs again.
+    else
+      this.#manager.preparePromotion(future, (isPrepared) => {
+        this.#isPrepared = isPrepared
+        this.#scheduleStep(isPrepared ? 0 : REPLICA_MOVE_RETRY_MS)
+      })
   }
 }

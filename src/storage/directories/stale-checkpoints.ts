@@ -6,23 +6,50 @@
  * rewritten. After an unclean shutdown, startup ignores the entries of a marked log.
  */
 import { type Disk, joinPath } from '../../runtime/disk.ts'
-import type { LogState } from '../log/log-state.ts'
+import { type Done, runSteps, type Step } from '../disk-errors.ts'
+import type { LogSyncer } from '../log/append/log-syncer.ts'
+import { type LogState, syncLogDirectory } from '../log/log-state.ts'
+import { writeTopicId } from '../log/metadata-files.ts'
 
 /** Marks a log that has no checkpoint entries of its own yet. */
 export const NEW_LOG_FILE = '.new'
 
-/** Syncs the marker, because it must survive any power loss that a later file survives. Throws `DiskError`. */
-export function markAsNew(disk: Disk, dir: string): void {
+/** Throws `DiskError`. */
+export function createNewMarker(disk: Disk, dir: string): void {
   disk.open(joinPath(dir, NEW_LOG_FILE), 'create').close()
+}
+
+/** For startup. Syncs the marker, because it must survive any power loss that a later file survives. Throws `DiskError`. */
+export function markAsNew(disk: Disk, dir: string): void {
+  createNewMarker(disk, dir)
   disk.syncDirectorySync(dir)
 }
 
+/** Syncs the marker of a log that was just created, and only then writes its topic id. Recovery takes a log with neither for new. */
+export function completeCreation(
+  state: LogState,
+  syncer: Pick<LogSyncer, 'isStopped' | 'onTopicIdWritten'>,
+  done: Done,
+): void {
+  const writeId: Step = (next) => {
+    const topicId = state.awaitsMarker?.topicId ?? null
+    if (topicId !== null && !syncer.isStopped) {
+      writeTopicId(state, topicId, true)
+      syncer.onTopicIdWritten()
+    }
+    state.awaitsMarker = null
+    next(null)
+  }
+  runSteps(state.awaitsMarker === null ? [] : [(next) => syncLogDirectory(state, next), writeId], done)
+}
+
 /** Call once the checkpoint files describe this log. Throws `DiskError`. */
-export function removeNewMarker(disk: Disk, state: LogState): void {
-  if (!state.hasNewMarker) return
-  disk.remove(joinPath(state.dir, NEW_LOG_FILE))
-  disk.syncDirectorySync(state.dir)
-  state.hasNewMarker = false
+export function removeNewMarker(state: LogState, done: Done): void {
+  state.environment.disk.remove(joinPath(state.dir, NEW_LOG_FILE))
+  state.environment.disk.syncDirectory(state.dir, (error) => {
+    state.hasNewMarker = error !== null
+    done(error)
+  })
 }
 
 /**

@@ -3,8 +3,9 @@
  * `committed-records` file hold committed records that the partition has lost.
  */
 import { type Disk, joinPath } from '../../runtime/disk.ts'
-import { catchDiskError, isTransient } from '../disk-errors.ts'
+import { catchDiskError, runSteps, type Step } from '../disk-errors.ts'
 import type { Log } from '../log/log.ts'
+import { failDirectoryOnError, syncLogDirectory } from '../log/log-state.ts'
 import { readTopicId } from '../log/metadata-files.ts'
 import { hasRecords } from './directory-inspection.ts'
 import type { LogDirectory } from './log-directory.ts'
@@ -47,16 +48,24 @@ export class StrayLogs {
       this.#logs.set(key, { directory, path, sizeBytes })
   }
 
-  /** Marks the log, and has `moveAside` rename it. The mark comes first, so that a crash cannot hide the records. */
-  keepCommitted({ topic, partition, state }: Log, moveAside: () => void): void {
-    const failure = catchDiskError(() => {
+  /**
+   * Prepares a log that may be the last copy, and has `moveAside` rename it. A journal replay would not find its segments under the new
+   * name, so they are synced first. So is the mark of a log that `hasCommitted` records, so that a crash cannot hide them.
+   */
+  keep(log: Log, hasCommitted: boolean, moveAside: () => void): void {
+    const { topic, partition, state } = log
+    const mark: Step = (next) => {
       this.#disk.open(joinPath(state.dir, COMMITTED_RECORDS_FILE), 'create').close()
-      this.#disk.syncDirectorySync(state.dir)
-    })
-    // The caller logs the loss in any case.
-    if (failure !== null && !isTransient(failure)) state.environment.directoryFailed(failure)
-    moveAside()
-    this.#kept.push({ topic, partition, path: state.dir })
+      syncLogDirectory(state, next)
+    }
+    log.syncer.journalTail.release(() =>
+      runSteps(hasCommitted && !log.isOffline ? [mark] : [], (error) => {
+        // The caller logs the loss in any case.
+        failDirectoryOnError(state)(error)
+        moveAside()
+        if (hasCommitted) this.#kept.push({ topic, partition, path: state.dir })
+      }),
+    )
   }
 
   /** The marked strays that the operator has neither removed nor moved. */

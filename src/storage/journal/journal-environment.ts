@@ -20,7 +20,9 @@ export interface JournalEnvironment {
   readonly directoryPath: string
   /** `log.journal.bytes`, or 0 while the cluster must not use journals. */
   journalBytes(): number
-  /** Durably sets or clears `MetaProperties.hasJournal`. Throws `DiskError`. */
-  markJournal(hasJournal: boolean): void
+  /** Durably sets or clears `MetaProperties.hasJournal`. */
+  markJournal(hasJournal: boolean, done: (error: DiskError | null) => void): void
+  /** Clears it at startup and shutdown. Throws `DiskError`. */
+  unmarkJournalSync(): void
   directoryFailed(error: DiskError): void
 }

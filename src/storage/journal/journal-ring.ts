@@ -4,10 +4,11 @@
  *
  * The caller runs one operation at a time.
  */
+
 import { assert } from '../../common/assert.ts'
 import { type DiskError, joinPath } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
-import { catchDiskError, isTransient } from '../disk-errors.ts'
+import { catchDiskError, isTransient, runSteps, type Step } from '../disk-errors.ts'
 import { mayWriteSynchronously } from '../log/append/write-latency.ts'
 import { PooledFile } from '../segment/open-files.ts'
 import type { JournalEnvironment } from './journal-environment.ts'
@@ -205,14 +206,42 @@ export class JournalRing {
   }
 }
 
-/**
- * Call once every segment with entries is synced. The journal is truncated first, which needs no free space. If the disk is
- * too full for the other steps, the next start repeats them. Throws `DiskError`.
- */
-export function removeJournal({ disk, files, directoryPath, markJournal }: JournalEnvironment): void {
-  const paths = [JOURNAL_FILE, UNFINISHED_JOURNAL_FILE]
+function journalPaths({ disk, directoryPath }: JournalEnvironment): string[] {
+  return [JOURNAL_FILE, UNFINISHED_JOURNAL_FILE]
     .map((name) => joinPath(directoryPath, name))
     .filter((path) => disk.status(path) !== null)
+}
+
+/** Removes a journal whose creation has failed. It has no entries, so it may return after a power loss. */
+export function discardJournal(environment: JournalEnvironment, done: Done): void {
+  const { disk, files } = environment
+  const freeSpace: Step = (next) => {
+    for (const path of journalPaths(environment)) {
+      const file = new PooledFile(files, path)
+      try {
+        file.use().truncateSync(SPENT_JOURNAL_BYTES)
+      } finally {
+        file.close()
+      }
+    }
+    next(null)
+  }
+  const remove: Step = (next) => {
+    for (const path of journalPaths(environment)) disk.remove(path)
+    next(null)
+  }
+  runSteps([freeSpace, (next) => environment.markJournal(false, next), remove], (error) =>
+    done(error !== null && isTransient(error) ? null : error),
+  )
+}
+
+/**
+ * Call at startup or shutdown, once every segment with entries is synced. The journal is truncated first, which needs no free space.
+ * If the disk is too full for the other steps, the next start repeats them. Throws `DiskError`.
+ */
+export function removeJournal(environment: JournalEnvironment): void {
+  const { disk, files } = environment
+  const paths = journalPaths(environment)
   for (const path of paths) {
     const file = new PooledFile(files, path)
     try {
@@ -224,7 +253,7 @@ export function removeJournal({ disk, files, directoryPath, markJournal }: Journ
   }
 
   const failure = catchDiskError(() => {
-    markJournal(false)
+    environment.unmarkJournalSync()
     for (const path of paths) disk.remove(path)
   })
   if (failure !== null && !isTransient(failure)) throw failure

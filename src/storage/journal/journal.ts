@@ -18,7 +18,7 @@ import { forEachLimited } from '../for-each-limited.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { JournalEnvironment } from './journal-environment.ts'
 import { entryBytes, isLiveSegmentPath, JOURNAL_FILE, type JournalEntry } from './journal-format.ts'
-import { JournalRing, type RingMark, removeJournal } from './journal-ring.ts'
+import { discardJournal, JournalRing, type RingMark, removeJournal } from './journal-ring.ts'
 
 /** Journaled segments are synced before Linux writes them back after 30 s, whose errors a closed file can miss. */
 const JOURNAL_CHECKPOINT_MS = 10_000
@@ -104,15 +104,22 @@ export class Journal {
     const ring = new JournalRing(environment, sizeBytes)
     this.#smallSyncCount = 0
     this.#isWriting = true
+    const onMarked = (error: DiskError | null): void => {
+      if (this.#isStopped) this.#onWriteEnded(null)
+      else if (error !== null && isTransient(error))
+        discardJournal(environment, (failure) => this.#onWriteEnded(failure))
+      else {
+        if (error === null) this.#ring = ring
+        this.#onWriteEnded(error)
+      }
+    }
     ring.create(
       () => !this.#isStopped,
       (error) => {
         ring.close()
         if (this.#isStopped) return this.#onWriteEnded(null)
-        const failure = error ?? catchDiskError(() => environment.markJournal(true))
-        if (failure === null) this.#ring = ring
-        const mayRetry = failure !== null && isTransient(failure)
-        this.#onWriteEnded(mayRetry ? catchDiskError(() => removeJournal(environment)) : failure)
+        if (error === null) environment.markJournal(true, onMarked)
+        else onMarked(error)
       },
     )
   }

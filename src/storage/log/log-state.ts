@@ -1,7 +1,8 @@
 /** The mutable state of one log, shared by the modules that append, read, truncate and clean it. */
-import { joinPath } from '../../runtime/disk.ts'
+import { DiskError, joinPath } from '../../runtime/disk.ts'
 import type { ArrivalTimes } from '../arrival/arrival-times.ts'
 import type { AtomicFile } from '../atomic-file.ts'
+import { type Done, isTransient } from '../disk-errors.ts'
 import type { ProducerState } from '../producers/producer-state.ts'
 import type { SegmentList } from '../segment/segment-list.ts'
 import type { LeaderEpochCache } from './leader-epoch-cache.ts'
@@ -37,10 +38,17 @@ export interface LogState {
   writtenOffset: number
   highWatermark: number
   purgeMark: PurgeMark
+  readonly purgeFile: AtomicFile
+  /** The offset in `purgeFile`, or -1 while that is unknown. Appends are written only while it is that of `purgeMark`. */
+  savedPurgeOffset: number
   /** The offset of the newest producer snapshot, or -1. */
   snapshotOffset: number
   /** The log has the `.new` marker: checkpoint entries under its name belong to an earlier log. */
   hasNewMarker: boolean
+  /** Set in a new log until its marker is durable. Its topic id and its records are written only then. */
+  awaitsMarker: { readonly topicId: string | null } | null
+  /** Non-null while a swap waits for its sync. It holds the changes of segments that must wait for the swap. */
+  swapWaiters: (() => void)[] | null
   /** See `recovery/rebuild-marker.ts`. */
   hasRebuildMarker: boolean
   /** See `segment/first-segment-mark.ts`. */
@@ -68,8 +76,27 @@ export function onDirRenamed(state: LogState, dir: string): void {
   const renamed = (path: string): string => dir + path.slice(state.dir.length)
   for (const segment of state.segments.all)
     for (const file of segment.pooledFiles()) file.onRenamed(renamed(file.path))
-  for (const file of [state.epochFile, state.arrivalFile]) file.onRenamed(renamed(file.path))
+  for (const file of [state.epochFile, state.arrivalFile, state.purgeFile]) file.onRenamed(renamed(file.path))
   state.dir = dir
+}
+
+/** A deleted log's directory may be gone, or belong to another log. */
+export function syncLogDirectory(state: LogState, done: Done): void {
+  if (state.epochFile.isAbandoned) done(new DiskError('ENOENT', state.dir, 'the partition is deleted'))
+  else state.environment.disk.syncDirectory(state.dir, done)
+}
+
+/** For a sync that nothing waits for. */
+export function failDirectoryOnError(state: LogState): Done {
+  return (error) => {
+    if (error !== null && !isTransient(error) && !state.epochFile.isAbandoned)
+      state.environment.directoryFailed(error)
+  }
+}
+
+export function afterSwap(state: LogState, callback: () => void): void {
+  if (state.swapWaiters === null) callback()
+  else state.swapWaiters.push(callback)
 }
 
 /** Offsets are int64 on the wire and numbers here. A value beyond 2^53 comes from a bug or an attack. */

@@ -3,7 +3,7 @@
  *
  * 1. Wait for the writes and syncs in flight.
  * 2. Plan where the log will end. Release the log's journal entries, and lower the recovery point and the synced offset to that
- *    end.
+ *    end. Before a restart, remove the mark of the first segment, and store the inherited producer state.
  * 3. Truncate the segments, indexes, leader epochs and producer state.
  * 4. Sync the truncation. A power loss could otherwise restore a removed segment beside newer appends.
  *
@@ -13,8 +13,9 @@
 import { assert } from '../../common/assert.ts'
 import type { DiskError } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
-import { awaitAll, isTransient, toDiskError } from '../disk-errors.ts'
-import { inheritProducers } from '../producers/log-start-snapshot.ts'
+import { completeCreation } from '../directories/stale-checkpoints.ts'
+import { awaitAll, isTransient, runSteps, type Step, toDiskError } from '../disk-errors.ts'
+import { adoptProducers, storeInheritedProducers } from '../producers/log-start-snapshot.ts'
 import type { ProducerEntry } from '../producers/producer-entry.ts'
 import {
   loadSnapshot,
@@ -68,6 +69,8 @@ interface TruncationJob {
   readonly recoveryPoint: number
   /** `truncate` removes files without syncing the directory. */
   readonly removesFiles: boolean
+  /** Null unless the log will be emptied. Retention can change that until `truncate` runs. */
+  readonly restart: () => { readonly offset: number; readonly producers: readonly ProducerEntry[] } | null
   readonly truncate: () => void
 }
 
@@ -116,7 +119,8 @@ export class LogTruncator {
 
     const removesFiles = plan.type === 'shorten' && plan.removesFiles
     const truncate = (): void => this.#updateCorruption(executeTruncation(state, syncer, plan))
-    this.#execute({ recoveryPoint: plan.endOffset, removesFiles, truncate }, done)
+    const restart = () => (isShortening(plan) ? null : { offset: plan.endOffset, producers: [] })
+    this.#execute({ recoveryPoint: plan.endOffset, removesFiles, restart, truncate }, done)
   }
 
   /** Removes everything and continues with an empty log at `offset`. */
@@ -127,11 +131,14 @@ export class LogTruncator {
         this.#end(done)
         return
       }
-      const restart = (): void => {
+      const truncate = (): void => {
         restartLog(this.#log.state, this.#log.syncer, offset, producers)
         this.#owner.clearCorruption()
       }
-      this.#execute({ recoveryPoint: 0, removesFiles: false, truncate: restart }, done)
+      this.#execute(
+        { recoveryPoint: 0, removesFiles: true, restart: () => ({ offset, producers }), truncate },
+        done,
+      )
     })
   }
 
@@ -150,31 +157,63 @@ export class LogTruncator {
   }
 
   #execute(job: TruncationJob, done: (isTruncated: boolean) => void): void {
-    const { recoveryPoint, removesFiles, truncate } = job
     const { state, syncer, recoveryTracker } = this.#log
-    const startBefore = state.logStartOffset
-    const prepare = (next: () => void): void =>
-      recoveryTracker.lowerRecoveryPoint(recoveryPoint, () => syncer.journalTail.release(next))
+    const retry = (): void => this.#execute(job, done)
+    recoveryTracker.lowerRecoveryPoint(job.recoveryPoint, () =>
+      syncer.journalTail.release(() => {
+        const { removalCount } = state
+        const isStopped = (): boolean => this.#log.isOffline || this.#log.isClosing
+        const steps = this.#preparations(job).map(
+          (step): Step =>
+            (next) =>
+              isStopped() ? next(null) : step(next),
+        )
+        runSteps(steps, (error) => {
+          if (isStopped()) this.#end(() => done(false))
+          else if (error !== null) this.#retryOrFail(error, retry, done)
+          // Retention has run meanwhile, and marked the first segment again.
+          else if (state.removalCount !== removalCount) retry()
+          else this.#truncate(job, retry, done)
+        })
+      }),
+    )
+  }
 
-    prepare(() => {
-      if (this.#log.isOffline || this.#log.isClosing) return this.#end(() => done(false))
-      assert(syncer.journalTail.heldSegments.length === 0, 'no replay undoes a truncation')
-      state.truncationCount++
-      this.#owner.clearReadCursors()
-      const failure = recoveryTracker.runTruncation(() => {
-        lowerSyncedOffset(state.environment.disk, state.dir, recoveryPoint)
-        truncate()
-      })
-      // The steps are idempotent, so a retry repeats all of them.
-      if (failure !== null) return this.#retryOrFail(failure, () => this.#execute(job, done), done)
-      if (state.logStartOffset !== startBefore) this.#owner.logStartMoved()
-      syncTruncation(
-        state,
-        removesFiles,
-        (error) => this.#owner.diskFailed(error),
-        () => this.#end(() => done(true)),
-      )
-    })
+  /** What must be durable before a batch is removed. */
+  #preparations({ recoveryPoint, restart }: TruncationJob): Step[] {
+    const { state, syncer } = this.#log
+    const steps: Step[] = [
+      (next) => completeCreation(state, syncer, next),
+      (next) => lowerSyncedOffset(state.environment.disk, state.dir, recoveryPoint, next),
+    ]
+    const start = restart()
+    if (start === null) return steps
+    if (state.markedFirstOffset !== null) steps.push((next) => unmarkFirstSegment(state, next))
+    // No crash may leave the new segment without the producer state.
+    return [...steps, (next) => storeInheritedProducers(state, start.producers, start.offset, next)]
+  }
+
+  #truncate(job: TruncationJob, retry: () => void, done: (isTruncated: boolean) => void): void {
+    const { state, syncer, recoveryTracker } = this.#log
+    assert(syncer.journalTail.heldSegments.length === 0, 'no replay undoes a truncation')
+    const startBefore = state.logStartOffset
+    const removesFiles = job.removesFiles || job.restart() !== null
+    state.truncationCount++
+    this.#owner.clearReadCursors()
+    const failure = recoveryTracker.runTruncation(job.truncate)
+    // The steps are idempotent, so a retry repeats all of them.
+    if (failure !== null) {
+      this.#retryOrFail(failure, retry, done)
+      return
+    }
+
+    if (state.logStartOffset !== startBefore) this.#owner.logStartMoved()
+    syncTruncation(
+      state,
+      removesFiles,
+      (error) => this.#owner.diskFailed(error),
+      () => this.#end(() => done(true)),
+    )
   }
 
   #retryOrFail(failure: DiskError, retry: () => void, done: (isTruncated: boolean) => void): void {
@@ -321,13 +360,17 @@ function scanRetained(
   return { ...scanned, isInsideBatch, endsAtGap, largest, isIndexWrong: false }
 }
 
+/** Retention may have deleted the segment since the plan was made. */
+function isShortening(plan: TruncationPlan): plan is Shortening {
+  return plan.type === 'shorten' && !plan.last.isRetired
+}
+
 /**
  * Executes a plan, and can be retried after a failure. Returns any corruption found in the retained data.
  * Throws `DiskError`.
  */
 function executeTruncation(state: LogState, syncer: LogSyncer, plan: TruncationPlan): LogCorruption | null {
-  // Retention may have deleted the segment since the plan was made.
-  if (plan.type === 'shorten' && !plan.last.isRetired) return shortenLog(state, syncer, plan)
+  if (isShortening(plan)) return shortenLog(state, syncer, plan)
   restartLog(state, syncer, plan.endOffset)
   return null
 }
@@ -386,7 +429,7 @@ function shortenSegment(
 }
 
 /**
- * Removes everything and continues with an empty log at `offset`. Syncs the directory. Throws `DiskError`.
+ * Removes everything and continues with an empty log at `offset`. The snapshot of `producers` must be durable. Throws `DiskError`.
  */
 function restartLog(
   state: LogState,
@@ -396,19 +439,23 @@ function restartLog(
 ): void {
   assertOffset(offset)
   const { segments, environment } = state
-  unmarkFirstSegment(state)
-  removeSnapshots(state, snapshotOffsets(state))
+  const keptSnapshot = producers.length > 0 ? offset : -1
+  state.markedFirstOffset = null
+  removeSnapshots(
+    state,
+    snapshotOffsets(state).filter((snapshot) => snapshot !== keptSnapshot),
+  )
+  state.snapshotOffset = keptSnapshot
 
   const old = [...segments.all]
   for (const segment of old) syncer.forget(segment)
   const fresh = Segment.fresh(environment.files, state.dir, offset, environment.clock.wallMs())
   deleteSegmentFiles(state, old)
   segments.resetTo(fresh)
-  state.snapshotOffset = -1
-  // Store the producer state before creating the segment, so that no crash leaves the segment without it.
-  inheritProducers(state, producers, offset)
+  adoptProducers(state, producers, offset)
   fresh.createFile()
-  environment.disk.syncDirectorySync(state.dir)
+  // The old segments return if the power fails before the next sync of the directory.
+  fresh.mayRegainBatches = true
   state.epochs.clear()
   state.logStartOffset = offset
   state.logEndOffset = offset

@@ -13,6 +13,7 @@ import {
 } from '../arrival/arrival-checkpoint.ts'
 import type { ArrivalMark, ArrivalTimes } from '../arrival/arrival-times.ts'
 import { type CleanupOwner, LogCleanup } from '../cleanup/log-cleanup.ts'
+import { inheritPurgeMark } from '../cleanup/purge-mark.ts'
 import { retentionInputOf } from '../cleanup/retention.ts'
 import type { RetentionInput } from '../cleanup/retention-plan.ts'
 import { awaitAll, isTransient } from '../disk-errors.ts'
@@ -209,7 +210,8 @@ export class Log implements PartitionLog {
   }
 
   get #usesPath(): boolean {
-    return this.syncer.isSyncing || this.state.epochFile.isWriting || this.state.arrivalFile.isWriting
+    const { epochFile, arrivalFile, purgeFile } = this.state
+    return this.syncer.isSyncing || epochFile.isWriting || arrivalFile.isWriting || purgeFile.isWriting
   }
 
   setListener(listener: LogListener): void {
@@ -222,9 +224,12 @@ export class Log implements PartitionLog {
 
   assignTopicId(topicId: string): void {
     if (this.#topicId === topicId) return
-    writeTopicId(this.state, topicId, false)
+    // Only startup meets a log with records and without its id. An empty log has nothing to lose in a torn write.
+    const isEmpty = this.sizeBytes === 0
+    writeTopicId(this.state, topicId, isEmpty)
     this.#topicId = topicId
-    this.syncer.markDirChanged()
+    this.syncer.onTopicIdWritten()
+    if (isEmpty) this.syncer.requestSync(0, true)
   }
 
   append(records: Buffer, options: AppendOptions): AppendOutcome {
@@ -248,6 +253,7 @@ export class Log implements PartitionLog {
     this.#isOffline = true
     for (const segment of this.state.segments.all) segment.pendingRebuild = null
     this.state.arrivalFile.abandon()
+    this.state.purgeFile.abandon()
     this.#writes.abandon(error)
     this.#listener.onOffline(error.message)
   }
@@ -318,8 +324,8 @@ export class Log implements PartitionLog {
     if (this.#corruption === null) this.inheritPurgeMark(0)
   }
 
-  inheritPurgeMark(sourceOffset: number): boolean {
-    return this.cleanup.inheritPurgeMark(sourceOffset)
+  inheritPurgeMark(sourceOffset: number): void {
+    inheritPurgeMark(this.state, sourceOffset)
   }
 
   pauseCleanup(): () => void {
@@ -517,6 +523,7 @@ export class Log implements PartitionLog {
         return
       }
       const end = (): void => {
+        this.state.purgeFile.abandon()
         this.syncer.stop()
         this.closeFiles()
         done()

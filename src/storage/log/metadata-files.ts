@@ -12,7 +12,15 @@ import { type Disk, type DiskError, type DiskFile, joinPath } from '../../runtim
 import { type AroundWrite, openEmpty, readSmallFile, replaceFileSync } from '../atomic-file.ts'
 import { decodeEpochStarts, type EpochStart, encodeEpochStarts } from '../checkpoint-format.ts'
 import { areNearlyEqual } from '../checksums/bit-correction.ts'
-import { asSyncFailure, awaitAll, isTransient, toDiskError } from '../disk-errors.ts'
+import {
+  asSyncFailure,
+  awaitAll,
+  type Done,
+  isTransient,
+  runSteps,
+  type Step,
+  toDiskError,
+} from '../disk-errors.ts'
 import {
   correctProducerSnapshot,
   encodeProducerSnapshot,
@@ -21,9 +29,7 @@ import {
 } from '../producers/producer-snapshot.ts'
 import type { Segment } from '../segment/segment.ts'
 import { parseSegmentFileName, segmentFileName } from '../segment/segment-names.ts'
-import { type LogState, pathIn } from './log-state.ts'
-
-type Done = (error: DiskError | null) => void
+import { type LogState, pathIn, syncLogDirectory } from './log-state.ts'
 
 export const LEADER_EPOCH_FILE = 'leader-epoch-checkpoint'
 export const PARTITION_METADATA_FILE = 'partition.metadata'
@@ -123,38 +129,45 @@ export function saveEpochs(state: LogState, done: Done): void {
   epochFile.replace(content, onSaved, around)
 }
 
-/**
- * Synchronously checkpoints unsaved epochs before the batches that record them are removed. Returns false if
- * a write is in flight. Throws `DiskError`.
- */
-export function syncEpochs(state: LogState): boolean {
-  const { epochs, epochFile, environment, logEndOffset } = state
-  if (epochFile.isWriting) return false
-  if (!epochs.hasUnsavedEpoch(logEndOffset) && !epochs.hasUnsavedRemoval) return true
-
-  const truncated = segmentsToSync(state)
-  for (const { log } of truncated) log.syncSync()
-  if (truncated.length > 0) environment.disk.syncDirectorySync(state.dir)
-  const onDurable = epochs.beginSave()
-  replaceFileSync(environment.disk, epochFile.path, encodeEpochStarts(epochs.entries))
-  epochs.markSaved()
-  onDurable()
-  return true
+function hasUnsavedEpochs({ epochs, logEndOffset }: LogState): boolean {
+  return epochs.hasUnsavedEpoch(logEndOffset) || epochs.hasUnsavedRemoval
 }
 
-/**
- * Like `syncEpochs`, but removes the file if the disk is full. A missing file is safe, and a stale one is
- * not.
- */
-export function syncOrDropEpochs(state: LogState): boolean {
+/** Call before the batches that record the epochs are removed. */
+export function syncEpochs(state: LogState, done: Done): void {
+  if (state.epochFile.isWriting || hasUnsavedEpochs(state)) saveEpochs(state, done)
+  else done(null)
+}
+
+/** Like `syncEpochs`, but removes the file if the disk is full. A missing file is safe, and a stale one is not. */
+export function syncOrDropEpochs(state: LogState, done: Done): void {
+  const drop: Step = (next) => {
+    state.environment.disk.remove(state.epochFile.path)
+    syncLogDirectory(state, next)
+  }
+  syncEpochs(state, (error) => {
+    if (error !== null && isTransient(error) && !state.epochFile.isAbandoned) runSteps([drop], done)
+    else done(error)
+  })
+}
+
+/** Like `syncOrDropEpochs`, for recovery. Throws `DiskError`. */
+export function saveRecoveredEpochs(state: LogState): void {
+  const { epochs, epochFile } = state
+  const { disk } = state.environment
+  if (!hasUnsavedEpochs(state)) return
   try {
-    return syncEpochs(state)
+    const truncated = segmentsToSync(state)
+    for (const { log } of truncated) log.syncSync()
+    if (truncated.length > 0) disk.syncDirectorySync(state.dir)
+    const onDurable = epochs.beginSave()
+    replaceFileSync(disk, epochFile.path, encodeEpochStarts(epochs.entries))
+    epochs.markSaved()
+    onDurable()
   } catch (error) {
     if (!isTransient(toDiskError(error))) throw error
-    const { disk } = state.environment
-    disk.remove(state.epochFile.path)
+    disk.remove(epochFile.path)
     disk.syncDirectorySync(state.dir)
-    return true
   }
 }
 

@@ -89,11 +89,8 @@ export interface PartitionLog {
   /** Calls back with true when all earlier appends are durable, or with false if they never will be. */
   whenDurable(done: (durable: boolean) => void): void
 
-  /**
-   * Call before appending batches from a log that is purged below `sourceOffset`. Returns false if the disk has failed
-   * or is full, and the batches must then not be appended.
-   */
-  inheritPurgeMark(sourceOffset: number): boolean
+  /** Call before appending batches from a log that is purged below `sourceOffset`. */
+  inheritPurgeMark(sourceOffset: number): void
 
   /**
    * Pauses cleanup until the caller calls the returned function, which it must do exactly once. Meanwhile the cleaner

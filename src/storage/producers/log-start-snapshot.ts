@@ -5,53 +5,69 @@
  * possibly unsynced. Without it, a producer that continues would look new or out of order (KIP-98). A log
  * that still has all of its batches needs no such sync.
  */
-import { asSyncFailure, catchDiskError, isTransient, toDiskError } from '../disk-errors.ts'
-import { type LogState, pathIn } from '../log/log-state.ts'
-import { readSnapshot, writeSnapshot } from '../log/metadata-files.ts'
+import { syncFile } from '../atomic-file.ts'
+import { asSyncFailure, catchDiskError, type Done, isTransient, runSteps, type Step } from '../disk-errors.ts'
+import { type LogState, pathIn, syncLogDirectory } from '../log/log-state.ts'
+import { readSnapshot, writeInPlace, writeSnapshot } from '../log/metadata-files.ts'
 import { segmentFileName } from '../segment/segment-names.ts'
 import type { ProducerEntry } from './producer-entry.ts'
 import { producersAsOf } from './producer-replay.ts'
 import { encodeProducerSnapshot } from './producer-snapshot.ts'
 
 /**
- * Synchronously syncs a snapshot at the segment boundary `offset`, before the batches below it are deleted. A
+ * Syncs a snapshot at the segment boundary `offset`, before the batches below it are deleted. The caller syncs the directory. A
  * later snapshot will not do, because recovery ignores those above the recovery point. On a full disk the
  * snapshot is skipped, since freeing space matters more. Throws `DiskError`.
  */
-export function syncLogStartSnapshot(state: LogState, offset: number): void {
-  if (state.producers.size === 0) return
-  const saved = readSnapshot(state, offset)
-  const entries = saved ?? producersAsOf(state, offset)
-  if (entries.length === 0) return
-  try {
-    if (saved === null) writeSnapshot(state, offset, encodeProducerSnapshot(entries))
-  } catch (error) {
-    if (!isTransient(toDiskError(error))) throw error
-    return
-  }
-  syncSnapshot(state, offset)
+export function syncLogStartSnapshot(state: LogState, offset: number, done: Done): void {
+  if (writeLogStartSnapshot(state, offset))
+    syncFile(state.environment.disk, snapshotPath(state, offset), done)
+  else done(null)
 }
 
-function syncSnapshot(state: LogState, offset: number): void {
+/** Returns whether there is a file to sync. */
+function writeLogStartSnapshot(state: LogState, offset: number): boolean {
+  if (state.producers.size === 0) return false
+  const saved = readSnapshot(state, offset)
+  const entries = saved ?? producersAsOf(state, offset)
+  if (entries.length === 0 || saved !== null) return entries.length > 0
+  const failure = catchDiskError(() => writeSnapshot(state, offset, encodeProducerSnapshot(entries)))
+  if (failure !== null && !isTransient(failure)) throw failure
+  return failure === null
+}
+
+function snapshotPath(state: LogState, offset: number): string {
+  return pathIn(state, segmentFileName(offset, 'snapshot'))
+}
+
+/** Durably stores the producer state that precedes the first batch of a log that starts at `offset`. `adoptProducers` then loads it. */
+export function storeInheritedProducers(
+  state: LogState,
+  entries: readonly ProducerEntry[],
+  offset: number,
+  done: Done,
+): void {
   const { disk } = state.environment
-  const file = disk.open(pathIn(state, segmentFileName(offset, 'snapshot')), 'read-write')
+  const write: Step = (next) => {
+    writeInPlace(disk, snapshotPath(state, offset), encodeProducerSnapshot(entries))
+    syncFile(disk, snapshotPath(state, offset), next)
+  }
+  runSteps(entries.length === 0 ? [] : [write, (next) => syncLogDirectory(state, next)], done)
+}
+
+export function adoptProducers(state: LogState, entries: readonly ProducerEntry[], offset: number): void {
+  state.producers.restore(entries, offset, state.environment.clock.wallMs())
+  if (entries.length > 0) state.snapshotOffset = Math.max(state.snapshotOffset, offset)
+}
+
+function syncRecoveredSnapshot(state: LogState, offset: number): void {
+  const { disk } = state.environment
+  const file = disk.open(snapshotPath(state, offset), 'read-write')
   const failure = catchDiskError(() => file.syncSync())
   file.close()
   // Even ENOSPC is fatal here: the next sync would skip the pages that this one dropped.
   if (failure !== null) throw asSyncFailure(failure)
   disk.syncDirectorySync(state.dir)
-}
-
-/** Gives an empty log the producer state that precedes its first batch, and syncs it. Throws `DiskError`. */
-export function inheritProducers(
-  state: LogState,
-  entries: readonly ProducerEntry[],
-  offset = state.logEndOffset,
-): void {
-  state.producers.restore(entries, offset, state.environment.clock.wallMs())
-  if (entries.length === 0) return
-  writeSnapshot(state, offset, encodeProducerSnapshot(entries))
-  syncSnapshot(state, offset)
 }
 
 /**
@@ -68,7 +84,7 @@ export function restoreLogStartSnapshot(state: LogState, later: readonly number[
   const failure = catchDiskError(() => {
     if (saved === null) writeSnapshot(state, baseOffset, encodeProducerSnapshot(entries))
     // The process that wrote the snapshot may have died before syncing it.
-    syncSnapshot(state, baseOffset)
+    syncRecoveredSnapshot(state, baseOffset)
   })
   if (failure !== null && !isTransient(failure)) throw failure
 }

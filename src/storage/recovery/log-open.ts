@@ -10,13 +10,19 @@ import { ArrivalTimes } from '../arrival/arrival-times.ts'
 import { AtomicFile } from '../atomic-file.ts'
 import { loadPurgeMark, NEVER_PURGED, PURGED_OFFSET_FILE } from '../cleanup/purge-mark.ts'
 import { DELETED_TOPIC_ID, removeMarkedDir } from '../directories/deletion-marker.ts'
-import { markAsNew, NEW_LOG_FILE } from '../directories/stale-checkpoints.ts'
+import {
+  completeCreation,
+  createNewMarker,
+  markAsNew,
+  NEW_LOG_FILE,
+} from '../directories/stale-checkpoints.ts'
 import { isTransient, toDiskError } from '../disk-errors.ts'
 import { LeaderEpochCache } from '../log/leader-epoch-cache.ts'
 import { Log } from '../log/log.ts'
 import type { LogConfig } from '../log/log-config.ts'
 import type { LogEnvironment } from '../log/log-environment.ts'
 import type { LogState } from '../log/log-state.ts'
+import { failDirectoryOnError } from '../log/log-state.ts'
 import {
   LEADER_EPOCH_FILE,
   matchesTopicId,
@@ -24,7 +30,7 @@ import {
   readEpochs,
   readTopicId,
   rewriteSmallFiles,
-  syncOrDropEpochs,
+  saveRecoveredEpochs,
   writeTopicId,
 } from '../log/metadata-files.ts'
 import { verifyTransactionIndexes } from '../producers/aborted-transactions.ts'
@@ -35,7 +41,7 @@ import {
   createPlaceholderSegment,
   markedOffsetIn,
   markFirstSegment,
-  unmarkFirstSegment,
+  unmarkFirstSegmentSync,
 } from '../segment/first-segment-mark.ts'
 import { Segment, type SegmentFiles } from '../segment/segment.ts'
 import { SegmentList } from '../segment/segment-list.ts'
@@ -53,14 +59,14 @@ import { findSwapEnd } from './swap-end.ts'
 import {
   higherOf,
   isSyncedOffsetFile,
-  lowerSyncedOffset,
   raiseSyncedOffset,
+  removeSyncedOffset,
   type SyncedOffset,
   sealedBelow,
   syncedBelow,
   syncedOffsetIn,
 } from './synced-offset.ts'
-import { markTail, tailMarkIn } from './tail-mark.ts'
+import { isTailMark, markTail, tailMarkIn } from './tail-mark.ts'
 import { rewriteTail } from './tail-rewrite.ts'
 
 export interface LogIdentity {
@@ -97,7 +103,7 @@ export function createLog(
   hasStaleCheckpoints = false,
 ): Log {
   environment.disk.makeDirectory(identity.folder)
-  if (hasStaleCheckpoints) markAsNew(environment.disk, identity.folder)
+  if (hasStaleCheckpoints) createNewMarker(environment.disk, identity.folder)
   const segment = Segment.fresh(environment.files, identity.folder, startOffset, environment.clock.wallMs())
   segment.createFile()
   const state = newState(environment, identity, config, [segment])
@@ -106,9 +112,10 @@ export function createLog(
   state.writtenOffset = startOffset
   state.highWatermark = startOffset
   state.hasNewMarker = hasStaleCheckpoints
-  if (topicId !== null) writeTopicId(state, topicId, true)
+  if (hasStaleCheckpoints) state.awaitsMarker = { topicId }
+  else if (topicId !== null) writeTopicId(state, topicId, true)
   markTail(state)
-  return new Log({
+  const log = new Log({
     state,
     wasClean: true,
     durableOffset: 0,
@@ -117,7 +124,12 @@ export function createLog(
     corruption: null,
     topicId,
   })
+  // After a transient error, the first write or truncation tries again.
+  completeCreation(state, log.syncer, failDirectoryOnError(state))
+  return log
 }
+
+const FIRST_SEGMENT = segmentFileName(0, 'log')
 
 const NO_CHECKPOINTS = {
   recoveryPoint: 0,
@@ -147,9 +159,12 @@ export function openLog(
     return null
   }
 
-  // After a power loss, only the directory of a new log may remain, without its marker. An operator also
+  // After a power loss, a new log may remain without its marker, but then also without its topic id and records. An operator also
   // leaves an empty directory to have a log fetched again, and the old recovery point must not apply after a crash.
-  const isMarked = files.length === 0 || has(NEW_LOG_FILE)
+  const isBlank =
+    !has(PARTITION_METADATA_FILE) &&
+    files.every(({ name, sizeBytes }) => (name === FIRST_SEGMENT ? sizeBytes === 0 : isTailMark(name)))
+  const isMarked = isBlank || has(NEW_LOG_FILE)
   // A marker that exists may be unsynced, if the previous process was killed while it created the log.
   if (isMarked) markAsNew(environment.disk, identity.folder)
   const areStale = isMarked && !checkpointed.wasClean && !checkpointed.ignoresNewMarker
@@ -176,7 +191,7 @@ export function openLog(
 
   // After a clean shutdown, the recovery point is at the log end.
   if (checkpoints.wasClean && files.some(({ name }) => isSyncedOffsetFile(name)))
-    lowerSyncedOffset(environment.disk, identity.folder, 0)
+    removeSyncedOffset(environment.disk, identity.folder)
   const shutdown = {
     ...checkpoints,
     topicId,
@@ -194,7 +209,7 @@ export function openLog(
   loadArrivals(state, checkpoints.wasClean)
   verifyTransactionIndexes(state)
   state.markedFirstOffset = markedOffsetIn(files)
-  if (state.markedFirstOffset !== state.segments.first.baseOffset) unmarkFirstSegment(state)
+  if (state.markedFirstOffset !== state.segments.first.baseOffset) unmarkFirstSegmentSync(state)
   markFirstSegment(state)
 
   const durableOffset = checkpoints.wasClean
@@ -203,7 +218,7 @@ export function openLog(
   // The next recovery trusts the epoch checkpoint, so it must first have what this one found.
   state.segments.active.mayRegainBatches = !checkpoints.wasClean
   if (corruption === null) {
-    syncOrDropEpochs(state)
+    saveRecoveredEpochs(state)
     markTail(state)
   }
   if (checkpoints.rewritesTail) rewriteTail(state, durableOffset)
@@ -297,8 +312,12 @@ function newState(
     writtenOffset: 0,
     highWatermark: 0,
     purgeMark: NEVER_PURGED,
+    purgeFile: new AtomicFile(environment.disk, joinPath(identity.folder, PURGED_OFFSET_FILE)),
+    savedPurgeOffset: 0,
     snapshotOffset: -1,
     hasNewMarker: false,
+    awaitsMarker: null,
+    swapWaiters: null,
     hasRebuildMarker: false,
     markedFirstOffset: null,
     tailMark: null,

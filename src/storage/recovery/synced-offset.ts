@@ -12,7 +12,7 @@
  */
 import { assert } from '../../common/assert.ts'
 import { type Disk, joinPath } from '../../runtime/disk.ts'
-import { catchDiskError, isTransient } from '../disk-errors.ts'
+import { catchDiskError, type Done, isTransient } from '../disk-errors.ts'
 import type { LogEnvironment } from '../log/log-environment.ts'
 
 export interface SyncedOffset {
@@ -63,12 +63,15 @@ export function syncedOffsetIn(files: readonly { readonly name: string }[]): Syn
   return synced
 }
 
-/** A crash leaves the old value or the new one. Throws `DiskError`. */
-function update(disk: Disk, dir: string, change: (stored: SyncedOffset) => SyncedOffset): void {
+/**
+ * A crash leaves the old value or the new one. Returns whether the directory needs a sync. It does even if nothing has changed,
+ * because the process that made the last change may have died before its sync. Throws `DiskError`.
+ */
+function update(disk: Disk, dir: string, change: (stored: SyncedOffset) => SyncedOffset): boolean {
   const files = disk.list(dir).filter(({ name }) => isSyncedOffsetFile(name))
   const { offset, sealedOffset } = change(syncedOffsetIn(files))
   assert(sealedOffset <= offset, 'a sealed segment ends at or below the synced offset')
-  if (offset === 0 && files.length === 0) return
+  if (offset === 0 && files.length === 0) return false
 
   const wanted = offset === 0 ? null : `synced-${offset}-${sealedOffset}.deleted`
   const outdated = files.map(({ name }) => name).filter((name) => name !== wanted)
@@ -79,8 +82,7 @@ function update(disk: Disk, dir: string, change: (stored: SyncedOffset) => Synce
     else disk.rename(joinPath(dir, from), joinPath(dir, wanted))
   }
   for (const name of outdated) disk.remove(joinPath(dir, name))
-  // Sync even if nothing changed: the process that made the last change may have died before its sync.
-  disk.syncDirectorySync(dir)
+  return true
 }
 
 /**
@@ -91,8 +93,11 @@ export function raiseSyncedOffset(
   { disk, logger }: Pick<LogEnvironment, 'disk' | 'logger'>,
   dir: string,
   synced: SyncedOffset,
+  syncDirectory = (): void => disk.syncDirectorySync(dir),
 ): void {
-  const failure = catchDiskError(() => update(disk, dir, (stored) => higherOf(stored, synced)))
+  const failure = catchDiskError(() => {
+    if (update(disk, dir, (stored) => higherOf(stored, synced))) syncDirectory()
+  })
   if (failure === null) return
   if (!isTransient(failure)) throw failure
   logger.warn(
@@ -102,6 +107,15 @@ export function raiseSyncedOffset(
 }
 
 /** Call before a truncation to `endOffset`. Throws `DiskError`. */
-export function lowerSyncedOffset(disk: Disk, dir: string, endOffset: number): void {
-  update(disk, dir, (stored) => (stored.offset < endOffset ? stored : syncedBelow(endOffset)))
+export function lowerSyncedOffset(disk: Disk, dir: string, endOffset: number, done: Done): void {
+  const needsSync = update(disk, dir, (stored) =>
+    stored.offset < endOffset ? stored : syncedBelow(endOffset),
+  )
+  if (needsSync) disk.syncDirectory(dir, done)
+  else done(null)
+}
+
+/** For recovery after a clean shutdown. Throws `DiskError`. */
+export function removeSyncedOffset(disk: Disk, dir: string): void {
+  if (update(disk, dir, () => syncedBelow(0))) disk.syncDirectorySync(dir)
 }

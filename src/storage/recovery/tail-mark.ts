@@ -9,8 +9,8 @@
  *
  * The name ends in `.deleted`, so Kafka and earlier releases remove the file before they open the log. They keep neither promise.
  */
-import { catchDiskError } from '../disk-errors.ts'
-import { type LogState, pathIn } from '../log/log-state.ts'
+import { catchDiskError, type Done } from '../disk-errors.ts'
+import { type LogState, pathIn, syncLogDirectory } from '../log/log-state.ts'
 
 const FILE_NAME = /^gapless-from-(\d+)\.deleted$/
 const NEVER = Number.MAX_SAFE_INTEGER
@@ -41,10 +41,11 @@ export function markTail(state: LogState): void {
 }
 
 /** Call before writing batches with a gap, as a follower of a compacted log does. Lasts until the next start. Throws `DiskError`. */
-export function allowGaps(state: LogState): void {
-  if (state.tailMark === null || state.allowsGaps) return
-  allowGapsBelow(state, NEVER)
-  state.allowsGaps = true
+export function allowGaps(state: LogState, done: Done): void {
+  allowGapsBelow(state, NEVER, (error) => {
+    state.allowsGaps = error === null
+    done(error)
+  })
 }
 
 /**
@@ -55,10 +56,12 @@ export function allowGaps(state: LogState): void {
  * 2. A truncation makes that segment the active one again, and the node crashes.
  * 3. Recovery takes the batch after the gap for one with a flipped bit in its offset.
  */
-export function allowGapsBelow(state: LogState, offset: number): void {
-  if (state.tailMark === null) return
-  setMark(state, Math.max(state.tailMark, offset))
-  state.environment.disk.syncDirectorySync(state.dir)
+export function allowGapsBelow(state: LogState, offset: number, done: Done): void {
+  if (state.tailMark === null) done(null)
+  else {
+    setMark(state, Math.max(state.tailMark, offset))
+    syncLogDirectory(state, done)
+  }
 }
 
 /** Whether a batch that should begin at `expected` has one flipped bit in its base offset. */

@@ -7,7 +7,7 @@
 import { offsetsText } from '../../common/reports/corruption.ts'
 import type { DiskError } from '../../runtime/disk.ts'
 import { catchDiskError, isTransient } from '../disk-errors.ts'
-import { type LogState, pathIn } from '../log/log-state.ts'
+import { failDirectoryOnError, type LogState, pathIn, syncLogDirectory } from '../log/log-state.ts'
 import { writeInPlace } from '../log/metadata-files.ts'
 import { raiseSyncedOffset, syncedBelow } from '../recovery/synced-offset.ts'
 import { startIndexRebuild } from '../segment/index-rebuild.ts'
@@ -240,7 +240,9 @@ export class LogIntegrity {
     // A truncation that has failed halfway may have removed batches below the durable offset.
     if (isTruncating) return
     const failure = catchDiskError(() =>
-      raiseSyncedOffset(state.environment, state.dir, syncedBelow(durableOffset)),
+      raiseSyncedOffset(state.environment, state.dir, syncedBelow(durableOffset), () =>
+        syncLogDirectory(state, failDirectoryOnError(state)),
+      ),
     )
     if (failure !== null) this.#diskFailed(failure)
   }

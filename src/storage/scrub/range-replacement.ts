@@ -20,8 +20,9 @@ import { limits } from '../../runtime/limits.ts'
 import { TimeSlicer } from '../../runtime/scheduling/slices.ts'
 import { CleanedOutput, createCleanedSegment } from '../cleanup/cleaned-segment.ts'
 import { finishSwaps, removeCleaned, swapSegments } from '../cleanup/segment-swap.ts'
+import { awaitStep } from '../disk-errors.ts'
 import type { Log } from '../log/log.ts'
-import { pathIn } from '../log/log-state.ts'
+import { pathIn, syncLogDirectory } from '../log/log-state.ts'
 import { syncOrDropEpochs } from '../log/metadata-files.ts'
 import { readTransactionMarker } from '../producers/transaction-marker.ts'
 import { allowGapsBelow } from '../recovery/tail-mark.ts'
@@ -145,10 +146,11 @@ export class RangeReplacement {
 
     // The file may have been missing. Sync its directory before the write: after a failure, a check would accept unsynced
     // batches.
-    const file = segment.log.useOrCreate()
-    this.#log.state.environment.disk.syncDirectorySync(this.#log.state.dir)
+    segment.log.useOrCreate()
+    await awaitStep((done) => syncLogDirectory(this.#log.state, done))
+    if (!this.isCurrent) return false
     // Write synchronously, because a truncation must not give these positions to other batches while the write is in flight.
-    file.writeSync([Buffer.concat(originals)], startPosition)
+    segment.log.use().writeSync([Buffer.concat(originals)], startPosition)
     await sync(segment.log)
     if (!this.isCurrent) return false
 
@@ -156,9 +158,10 @@ export class RangeReplacement {
       ...segment.findings,
       ranges: segment.findings.ranges.filter((one) => one !== this.range),
     }
-    this.#addMissingEpochs(originals)
+    const epochsSaved = this.#addMissingEpochs(originals)
     if (!this.#hasCompleteIndexes(originals)) this.#log.integrity.reindex(segment)
-    this.#log.integrity.saveHint()
+    await epochsSaved
+    if (!this.#log.isOffline) this.#log.integrity.saveHint()
     return true
   }
 
@@ -166,12 +169,12 @@ export class RangeReplacement {
    * If a lagging checkpoint lacks a valid batch's epoch, the batch counts as corrupt, and would be reported again after each
    * repair.
    */
-  #addMissingEpochs(originals: readonly Buffer[]): void {
+  async #addMissingEpochs(originals: readonly Buffer[]): Promise<void> {
     const { state } = this.#log
     const added = originals.filter((batch) =>
       state.epochs.insert(leaderEpoch(batch, 0), baseOffset(batch, 0)),
     )
-    if (added.length > 0) syncOrDropEpochs(state)
+    if (added.length > 0) await awaitStep((done) => syncOrDropEpochs(state, done))
   }
 
   /** A rebuild may have ended at the corrupt range, also before a restart. */
@@ -225,14 +228,16 @@ export class RangeReplacement {
     const { writtenBytes, findings, transactionIndex } = segment
     const isValid = (): boolean =>
       this.isCurrent && segment.sizeBytes === writtenBytes && segment.findings.ranges === findings.ranges
-    finishSwaps(state)
+    await finishSwaps(state)
+    if (!isValid()) return false
     const copy = createCleanedSegment(state, [segment])
     try {
       const output = new CleanedOutput(copy, state.config.indexIntervalBytes)
       const ranges = await this.#copyTo(output, () => this.#addPieces(output, first, next), isValid)
       if (!isValid()) return false
       // The source replica may have compacted the range.
-      allowGapsBelow(state, this.range.toOffset)
+      await awaitStep((done) => allowGapsBelow(state, this.range.toOffset, done))
+      if (!isValid()) return false
       transactionIndex.copyTo(copy.transactionIndex)
       // If the segment was missing, its transaction index was lost too. Mark the copy's index, so that the next lookup rebuilds
       // it.

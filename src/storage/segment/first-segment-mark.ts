@@ -7,8 +7,8 @@
  */
 import { type Disk, joinPath } from '../../runtime/disk.ts'
 import { replaceFileSync } from '../atomic-file.ts'
-import { catchDiskError } from '../disk-errors.ts'
-import { type LogState, pathIn } from '../log/log-state.ts'
+import { catchDiskError, type Done } from '../disk-errors.ts'
+import { type LogState, pathIn, syncLogDirectory } from '../log/log-state.ts'
 import { segmentFileName } from './segment-names.ts'
 
 export const FIRST_SEGMENT_PREFIX = 'first-segment-'
@@ -33,8 +33,18 @@ export function markFirstSegment(state: LogState): void {
   })
 }
 
-/** Call before the first segment is deleted. Throws `DiskError`. */
-export function unmarkFirstSegment(state: LogState): void {
+/**
+ * Call before the first segment is deleted. It leaves `markedFirstOffset`, so that no roll creates the mark again. The caller clears
+ * that when it deletes. Throws `DiskError`.
+ */
+export function unmarkFirstSegment(state: LogState, done: Done): void {
+  if (state.markedFirstOffset !== null)
+    state.environment.disk.remove(pathIn(state, FIRST_SEGMENT_PREFIX + state.markedFirstOffset))
+  syncLogDirectory(state, done)
+}
+
+/** For recovery. Throws `DiskError`. */
+export function unmarkFirstSegmentSync(state: LogState): void {
   if (state.markedFirstOffset === null) return
   state.environment.disk.remove(pathIn(state, FIRST_SEGMENT_PREFIX + state.markedFirstOffset))
   state.environment.disk.syncDirectorySync(state.dir)

@@ -8,8 +8,8 @@
 import { DiskError } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
 import { TimeSlicer } from '../../runtime/scheduling/slices.ts'
-import { catchDiskError, isTransient, toDiskError } from '../disk-errors.ts'
-import type { LogState } from '../log/log-state.ts'
+import { awaitAll, catchDiskError, isTransient, toDiskError } from '../disk-errors.ts'
+import { failDirectoryOnError, type LogState, syncLogDirectory } from '../log/log-state.ts'
 import { isLocalLoss } from '../scrub/salvage-read.ts'
 import { type BatchInfo, nextOffsetOf } from './batch-info.ts'
 import { Segment } from './segment.ts'
@@ -79,19 +79,15 @@ export function rebuildIndexes(state: LogState, segment: Segment, draft?: Draft)
 
 /**
  * Recovery trusts the indexes below the recovery point, so a power loss must not find them half-written. The next checkpoint is
- * too late: a log that is recovered again forgets what it has not synced. On a slow disk, a sync would block the event loop.
+ * too late: a log that is recovered again forgets what it has not synced.
  */
-function syncIndexes({ environment, dir }: LogState, { offsetIndex, timeIndex }: Segment): void {
+function syncIndexes(state: LogState, { offsetIndex, timeIndex }: Segment): void {
   // An empty time index is rebuilt after every start anyway, and a log may have thousands of them.
-  if (environment.volume.isSlow || timeIndex.entries.count === 0) return
-
-  const failure = catchDiskError(() => {
-    for (const { entries } of [offsetIndex, timeIndex]) if (entries.exists) entries.file.syncSync()
-    environment.disk.syncDirectorySync(dir)
-  })
-  // Report it in the next turn, because a log that is being opened would not go offline with its directory.
-  if (failure !== null && !isTransient(failure))
-    environment.clock.schedule(0, () => environment.directoryFailed(failure))
+  if (timeIndex.entries.count === 0) return
+  const files = [offsetIndex, timeIndex].flatMap(({ entries }) => (entries.exists ? entries.file : []))
+  const onSynced = awaitAll(files.length + 1, () => {}, failDirectoryOnError(state))
+  for (const file of files) file.sync(onSynced)
+  syncLogDirectory(state, onSynced)
 }
 
 /**

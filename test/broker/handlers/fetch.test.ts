@@ -1,8 +1,10 @@
 /** A consumer's parked fetch, with real handlers on an in-memory network and clock. */
+
 import { expect, it, vi } from 'vitest'
 import { PartitionWatchers } from '../../../src/broker/partitions/partition-watchers.ts'
 import { fetch } from '../../../src/protocol/messages/fetch.ts'
 import type { Log } from '../../../src/storage/log/log.ts'
+import { retain } from '../../storage/support/cleaning.ts'
 import { startReplicas } from '../replication/replica-cluster.ts'
 import { fetchFrom, produceTo } from '../replication/replication-requests.ts'
 
@@ -25,7 +27,7 @@ it.each([
     const consumer = await made.connect(1)
     const waiting = made.settle(fetchFrom(consumer, made.topicId, { offset: 3, maxWaitMs: 30_000 }))
     await made.run(20)
-    expect(log.cleanup.applyRetention(made.clock.nowMs)).toBeGreaterThan(0)
+    expect(retain(made, log)).toBeGreaterThan(0)
     const sinceMs = made.clock.nowMs
     const produced = produce()
     const { part } = await waiting

@@ -1,4 +1,5 @@
 /** A replica's synced epoch, on a disk that loses what was not synced. */
+
 import { expect, it, vi } from 'vitest'
 import { PartitionLogStore } from '../../../src/broker/node/partition-log-store.ts'
 import { EpochSync } from '../../../src/broker/partitions/epoch-sync.ts'
@@ -7,6 +8,7 @@ import { Partition } from '../../../src/broker/partitions/partition.ts'
 import { silentLog } from '../../../src/runtime/log.ts'
 import { contentOf } from '../../../src/simulation/observers/replica-tracker.ts'
 import { testBatch } from '../../storage/support/batches.ts'
+import { promoteFuture } from '../../storage/support/cleaning.ts'
 import { ManagedWorld } from '../../storage/support/managed-world.ts'
 import { SETTINGS } from '../support/partition.ts'
 
@@ -183,7 +185,7 @@ it('takes the entry along to another log directory', async () => {
   const { topic } = storage.log()
   append(storage.manager.createFuture(topic, 0, '/other').log)
   storage.settle()
-  sync.onLogReplaced(storage.manager.promoteFuture(topic, 0))
+  sync.onLogReplaced(promoteFuture(storage, topic))
   storage.settle()
   expect(await positionAfterPowerLoss(storage)).toEqual({ epoch: 4, offset: 1 })
 })

@@ -1,9 +1,11 @@
 /** A partition across log directory moves, rolled-back appends and leader changes. */
+
 import { expect, it } from 'vitest'
 import type { Partition } from '../../../src/broker/partitions/partition.ts'
 import type { IsrProposal } from '../../../src/broker/partitions/partition-controller.ts'
 import { ReplicaMove } from '../../../src/storage/directories/replica-move.ts'
 import { testBatch } from '../../storage/support/batches.ts'
+import { promoteFuture } from '../../storage/support/cleaning.ts'
 import { ManagedWorld } from '../../storage/support/managed-world.ts'
 import { partitionOn, SETTINGS } from '../support/partition.ts'
 
@@ -22,7 +24,7 @@ it('applies the latest config to a log that was copied under an older one', asyn
   expect(manager.createFuture('t', 0, path).ok).toBe(true)
   partition.log.updateConfig({ ...partition.log.config, retentionMs: -1 })
   storage.settle()
-  const moved = manager.promoteFuture('t', 0)
+  const moved = promoteFuture(storage)
   if (moved === null) throw new Error('the copy did not take over')
   partition.replaceLog(moved)
   expect([partition.log.directoryPath, partition.log.config.retentionMs]).toEqual([path, -1])

@@ -112,7 +112,10 @@ export class ReplicaNode {
         return made.ok ? made.log : null
       },
       delete: (topic: string, index: number) => storage.manager.delete(topic, index),
-      moveToStray: (topic: string, index: number) => storage.manager.delete(topic, index),
+      moveToStray: (topic: string, index: number, _hasCommitted: boolean, done: () => void) => {
+        storage.manager.delete(topic, index)
+        done()
+      },
       lossOf: () => 'none',
       forgetLoss() {},
       syncedEpochs: new PartitionLogStore(storage.manager, silentLog, () => []).syncedEpochs,

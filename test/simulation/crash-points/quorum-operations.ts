@@ -19,6 +19,7 @@ import type { Log } from '../../../src/storage/log/log.ts'
 import { noopListener } from '../../../src/storage/log/log-listener.ts'
 import { MetadataSnapshots, snapshotBatches } from '../../../src/storage/log/metadata-snapshots.ts'
 import { MemoryNetwork } from '../../broker/quorum/support/memory-peers.ts'
+import { retain } from '../../storage/support/cleaning.ts'
 import { appendAgain, type Operation, prepareLogs } from './operation.ts'
 import type { Scene } from './scene.ts'
 
@@ -125,7 +126,7 @@ async function writeSnapshot(scene: Scene, endOffset: number): Promise<void> {
   log.deleteRecordsBefore(endOffset)
   const failure = catchDiskError(() => snapshots.removeOlderThan({ endOffset, epoch: 1 }))
   if (failure !== null) scene.errors.push(failure.message)
-  log.cleanup.applyRetention(scene.world.clock.nowMs)
+  retain(scene.world, log)
   void scene.world.manager.checkpoint()
   await scene.pass(60)
 }

@@ -1,4 +1,5 @@
 /** Operations on logs and log directories. */
+
 import { decodeRecordSet } from '../../../src/client/consumer/record-set.ts'
 import { firstSteps, nothing } from '../../../src/runtime/memory/crash-survival.ts'
 import { SPILL_FILE } from '../../../src/storage/cleanup/spill-file.ts'
@@ -6,6 +7,7 @@ import { ReplicaMove } from '../../../src/storage/directories/replica-move.ts'
 import { catchDiskError } from '../../../src/storage/disk-errors.ts'
 import type { Log } from '../../../src/storage/log/log.ts'
 import { snapshotProducers } from '../../../src/storage/log/metadata-files.ts'
+import { retain } from '../../storage/support/cleaning.ts'
 import { appendAgain, type Operation, prepareLogs } from './operation.ts'
 import type { Scene } from './scene.ts'
 
@@ -89,7 +91,7 @@ export const retention: Operation = {
   async run(scene) {
     const log = logOf(scene)
     scene.ledger.dropping(0, log.logEndOffset)
-    log.cleanup.applyRetention(scene.world.clock.nowMs)
+    retain(scene.world, log)
     if (scene.failures.length === 0 && log.logStartOffset === 0) scene.errors.push('nothing was dropped')
     await scene.pass(60)
   },

@@ -1,9 +1,11 @@
 /** One log keeps the arrival of records whose timestamps are far in the past. */
+
 import { describe, expect, it } from 'vitest'
 import { readSmallFile } from '../../../src/storage/atomic-file.ts'
 import { ReplicaMove } from '../../../src/storage/directories/replica-move.ts'
 import { writeInPlace } from '../../../src/storage/log/metadata-files.ts'
 import { sizedBatch, testBatch } from '../support/batches.ts'
+import { retain } from '../support/cleaning.ts'
 import { ManagedWorld } from '../support/managed-world.ts'
 
 const FILE = '/data/t-0/arrival-time-checkpoint'
@@ -35,7 +37,7 @@ async function startLog(config = {}, directories = ['/data']) {
     startAt(hours: number): number {
       const log = world.log()
       log.setHighWatermark(log.logEndOffset)
-      log.cleanup.applyRetention(startMs + hours * HOUR_MS)
+      retain(world, log, startMs + hours * HOUR_MS)
       return log.logStartOffset
     },
   })

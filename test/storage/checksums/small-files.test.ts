@@ -81,7 +81,8 @@ it.each([1, 120, 987_654_321_012])(
       expect(decodeEpochStarts(flipped)).toBeNull()
 
     const world = new TestWorld()
-    markPurged(world.create().state, offset)
+    markPurged(world.create().state, offset, () => {})
+    world.settle()
     expect(decodePurgedOffset(world.content(PURGED_OFFSET_FILE))).toBe(offset)
     for (const flipped of withEachBitFlipped(world.content(PURGED_OFFSET_FILE)))
       expect(decodePurgedOffset(flipped)).toBeNull()

@@ -38,8 +38,8 @@ describe('the cleanup scheduler', () => {
     log.setHighWatermark(12)
     const sizeBefore = log.sizeBytes
     const pass = async (ms: number): Promise<void> => {
-      for (let i = 0; i < ms / 10; i++) {
-        world.clock.advance(10)
+      for (let i = 0; i < ms / 2; i++) {
+        world.clock.advance(2)
         for (let turn = 0; turn < 20; turn++) await Promise.resolve()
       }
     }

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { limits } from '../../../src/runtime/limits.ts'
 import type { Log } from '../../../src/storage/log/log.ts'
 import { markerBatch, testBatch, wrapBatch } from '../support/batches.ts'
-import { clean, settle } from '../support/cleaning.ts'
+import { clean, retain, settle } from '../support/cleaning.ts'
 import { consume, Model } from '../support/compacted-model.ts'
 import { dice, ManagedWorld } from '../support/managed-world.ts'
 import { corruptOffsets, TestWorld } from '../support/world.ts'
@@ -205,7 +205,7 @@ describe('compaction', () => {
     settle(world, log)
     expect(log.cleanup.planCleaning(null)).toBeNull()
     log.deleteRecordsBefore(2)
-    log.cleanup.applyRetention(world.clock.nowMs)
+    retain(world, log)
     expect(log.cleanup.planCleaning(null)).not.toBeNull()
   })
 

@@ -1,6 +1,8 @@
 /** Segment files that are removed during a read, as happens with a short `file.delete.delay.ms`. */
+
 import { expect, it } from 'vitest'
 import { testBatch } from '../support/batches.ts'
+import { retain } from '../support/cleaning.ts'
 import { ManagedWorld } from '../support/managed-world.ts'
 
 const LARGE = { segmentBytes: 1_500_000, fileDeleteDelayMs: 0, retentionBytes: 0 }
@@ -16,6 +18,8 @@ async function largeLog(compacts: boolean): Promise<ManagedWorld> {
   await world.stop()
   await world.start()
   world.log().setHighWatermark(20)
+  // The reads outlast the syncs that precede a deletion.
+  world.later = (callback, operation) => world.clock.schedule(operation === 'read' ? 10 : 1, callback)
   return world
 }
 
@@ -30,7 +34,7 @@ it('a consumer gets OFFSET_OUT_OF_RANGE, and the directory stays online', async 
     skipsEmptyBatches: false,
   }
   log.read(0, options, (outcome) => answers.push(outcome.ok ? 0 : outcome.errorCode))
-  log.cleanup.applyRetention(world.clock.nowMs)
+  retain(world, log)
   world.settle()
   expect([answers, log.isOffline, log.logStartOffset]).toEqual([[1], false, 20])
 })
@@ -44,7 +48,9 @@ it('a compaction aborts, and the directory stays online', async () => {
   const cleaning = log.cleanup.clean(plan).finally(() => {
     isDone = true
   })
-  log.cleanup.applyRetention(world.clock.nowMs)
+  // Its first read is now in flight.
+  await new Promise(setImmediate)
+  retain(world, log)
   for (let i = 0; !isDone && i < 1_000; i++) {
     world.clock.advance(1)
     await Promise.resolve()

@@ -6,6 +6,7 @@ import {
 } from '../../../src/storage/cleanup/retention-plan.ts'
 import type { Log } from '../../../src/storage/log/log.ts'
 import { sizedBatch } from '../support/batches.ts'
+import { retain, settle } from '../support/cleaning.ts'
 import { ManagedWorld } from '../support/managed-world.ts'
 import { TestWorld, withoutTailMark } from '../support/world.ts'
 
@@ -110,11 +111,11 @@ describe('retention', () => {
     }
     log.whenDurable(() => {})
     world.settle()
-    expect(log.cleanup.applyRetention(world.clock.nowMs)).toBe(0)
+    expect(retain(world, log)).toBe(0)
     world.clock.advance(61_000)
-    expect(log.cleanup.applyRetention(world.clock.nowMs)).toBe(0)
+    expect(retain(world, log)).toBe(0)
     log.setHighWatermark(9)
-    expect(log.cleanup.applyRetention(world.clock.nowMs)).toBeGreaterThan(3_000)
+    expect(retain(world, log)).toBeGreaterThan(3_000)
     expect([log.logStartOffset, log.logEndOffset, log.segmentCount, log.sizeBytes]).toEqual([9, 9, 1, 0])
     expect(starts).toEqual([9])
     expect(log.endOffsetForLeaderEpoch(3)).toEqual({ leaderEpoch: 3, endOffset: 9 })
@@ -137,7 +138,7 @@ describe('retention', () => {
     expect(log.deleteRecordsBefore(5)).toBe(true)
     expect(log.logStartOffset).toBe(5)
     expect(world.read(log, 5).length).toBe(4 * 398)
-    expect(log.cleanup.applyRetention(world.clock.nowMs)).toBe(4 * 398)
+    expect(retain(world, log)).toBe(4 * 398)
     await world.checkpoint()
     world.kill(() => 0)
     await world.start()
@@ -152,7 +153,7 @@ describe('retention', () => {
     world.settle()
     log.setHighWatermark(9)
     world.disk.fault = (operation) => (operation === 'rename' ? 'ENOSPC' : null)
-    log.cleanup.applyRetention(world.clock.nowMs)
+    retain(world, log)
     world.disk.fault = () => null
     expect(log.isOffline).toBe(false)
     expect(log.logStartOffset).toBe(log.state.segments.first.baseOffset)
@@ -172,9 +173,9 @@ describe('retention', () => {
     world.disk.corrupt('/data/t-0/00000000000000000000.timeindex', 0, Buffer.alloc(12))
     world.disk.open('/data/t-0/00000000000000000002.timeindex', 'read-write').truncateSync(0)
     world.log().setHighWatermark(9)
-    expect(world.log().cleanup.applyRetention(world.clock.nowMs)).toBe(0)
+    expect(retain(world, world.log())).toBe(0)
     world.clock.advance(61_000)
-    expect(world.log().cleanup.applyRetention(world.clock.nowMs)).toBeGreaterThan(3_000)
+    expect(retain(world, world.log())).toBeGreaterThan(3_000)
   })
 })
 
@@ -193,7 +194,7 @@ it('reads little of a segment whose first record has the max timestamp', async (
     if (operation === 'read' && path.endsWith('.log')) reads++
     return null
   }
-  expect(log.cleanup.applyRetention(world.clock.nowMs)).toBeGreaterThan(7_000_000)
+  expect(retain(world, log)).toBeGreaterThan(7_000_000)
   expect(reads).toBeLessThan(3)
 })
 
@@ -209,7 +210,7 @@ it('does not read a segment that is deleted regardless of age', async () => {
   world.settle()
   log.setHighWatermark(9)
   const reads = world.disk.counts.get('read')
-  expect(log.cleanup.applyRetention(world.clock.nowMs)).toBeGreaterThan(2_000)
+  expect(retain(world, log)).toBeGreaterThan(2_000)
   expect(world.disk.counts.get('read')).toBe(reads)
 })
 
@@ -235,7 +236,7 @@ describe('data after a corrupt batch', () => {
     const world = await withNewerBatches(3)
     world.disk.corrupt('/data/t-0/00000000000000000000.log', 398, Buffer.alloc(61))
     world.clock.advance(2_000)
-    const apply = (): number => world.log().cleanup.applyRetention(world.clock.nowMs)
+    const apply = (): number => retain(world, world.log())
     await world.stop()
     world.disk.remove('/data/t-0/00000000000000000000.timeindex')
     await world.start()
@@ -255,7 +256,7 @@ describe('data after a corrupt batch', () => {
     expect(log.corruption).not.toBeNull()
     log.setHighWatermark(log.logEndOffset)
     world.clock.advance(10 * RETENTION_MS)
-    expect(log.cleanup.applyRetention(world.clock.nowMs)).toBe(0)
+    expect(retain(world, log)).toBe(0)
   })
 })
 
@@ -277,7 +278,7 @@ it('leaves no index of a deleted segment that could not be sealed on a full disk
   append()
   expect(log.logEndOffset).toBe(3)
   world.clock.advance(2_000)
-  expect(log.cleanup.applyRetention(world.clock.nowMs)).toBeGreaterThan(800)
+  expect(retain(world, log)).toBeGreaterThan(800)
   world.disk.fault = () => null
   append()
   await world.checkpoint()
@@ -309,7 +310,7 @@ describe('the epochs of batches that retention deletes', () => {
 
   it.each(['leader', 'follower'])('are checkpointed first, so that an empty %s keeps its history', (role) => {
     const { world, log } = logWithUnsavedEpoch(role)
-    expect(log.cleanup.applyRetention(world.clock.nowMs)).toBeGreaterThan(3_000)
+    expect(retain(world, log)).toBeGreaterThan(3_000)
     expect([log.logStartOffset, log.logEndOffset]).toEqual([8, 8])
     world.die()
     const next = open(world)
@@ -321,7 +322,7 @@ describe('the epochs of batches that retention deletes', () => {
     log.roll(world.clock.nowMs)
     world.append(log, sizedBatch(400), { leaderEpoch: 7 })
     world.clock.turn()
-    expect(log.cleanup.applyRetention(world.clock.nowMs)).toBeGreaterThan(3_000)
+    expect(retain(world, log)).toBeGreaterThan(3_000)
     world.disk.syncDirectorySync('/data/t-0')
     world.die(() => 0)
     const next = open(world)
@@ -332,26 +333,24 @@ describe('the epochs of batches that retention deletes', () => {
     const { world, log } = logWithUnsavedEpoch()
     world.disk.fault = (operation, path) =>
       operation === 'write' && path.includes(EPOCH_FILE) ? 'ENOSPC' : null
-    expect(log.cleanup.applyRetention(world.clock.nowMs)).toBeGreaterThan(3_000)
+    expect(retain(world, log)).toBeGreaterThan(3_000)
     world.disk.fault = () => null
     world.die()
     const next = open(world)
     expect([next.logStartOffset, next.logEndOffset, next.latestLeaderEpoch]).toEqual([8, 8, -1])
   })
 
-  it('delay the deletion while their checkpoint is being written', () => {
+  it('are awaited by a deletion while their checkpoint is being written', () => {
     const { world, log } = logWithUnsavedEpoch()
     log.recoveryTracker.advance(() => {})
-    expect(log.cleanup.applyRetention(world.clock.nowMs)).toBe(0)
-    world.settle()
-    expect(log.cleanup.applyRetention(world.clock.nowMs)).toBeGreaterThan(3_000)
+    expect(retain(world, log)).toBeGreaterThan(3_000)
     world.die()
     expect(open(world).latestLeaderEpoch).toBe(7)
   })
 
   it('are checkpointed once per epoch', () => {
     const { world, log } = logWithUnsavedEpoch()
-    log.cleanup.applyRetention(world.clock.nowMs)
+    retain(world, log)
     world.append(log, sizedBatch(400), { leaderEpoch: 7 })
     log.requestDurable()
     world.settle()
@@ -360,6 +359,38 @@ describe('the epochs of batches that retention deletes', () => {
       expect(path).not.toContain(EPOCH_FILE)
       return null
     }
-    expect(log.cleanup.applyRetention(world.clock.nowMs)).toBe(398)
+    expect(retain(world, log)).toBe(398)
+  })
+})
+
+describe('while retention waits for its syncs', () => {
+  async function startRetention() {
+    const world = await ManagedWorld.started({ segmentBytes: 1_000, retentionBytes: 0 })
+    const log = world.create()
+    const append = () => log.append(sizedBatch(400), OPTIONS)
+    for (let count = 0; count < 6; count++) append()
+    settle(world, log)
+    log.cleanup.applyRetention(world.clock.nowMs, { isFollower: false, uploaded: null }, () => {})
+    expect(log.logStartOffset).toBe(0)
+    return { world, log, append }
+  }
+
+  it('appends go on, and a roll does not mark a segment that is about to be deleted', async () => {
+    const { world, log, append } = await startRetention()
+    for (let count = 0; count < 6; count++) append()
+    settle(world, log)
+    world.kill()
+    await world.start()
+    expect(world.log()).toMatchObject({ logStartOffset: 6, logEndOffset: 12, corruption: null })
+  })
+
+  it.each([
+    ['a longer retention', (log) => log.updateConfig({ ...log.config, retentionBytes: -1, retentionMs: -1 })],
+    ['a pause for a backup', (log) => log.pauseCleanup()],
+  ])('%s keeps the segments', async (_, change) => {
+    const { world, log } = await startRetention()
+    change(log)
+    world.settle()
+    expect(log.logStartOffset).toBe(0)
   })
 })

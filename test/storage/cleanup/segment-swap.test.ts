@@ -133,6 +133,8 @@ it('does not undo a truncation during any disk call of a compaction', async () =
     let calls = 0
     world.later = (callback, operation) => {
       if (calls++ !== waitsAt) later(callback, operation)
+      // It outlasts the crash, unless the truncation waits for it.
+      else world.clock.schedule(1_000, callback)
     }
     isOver = await clean(world, log, () => calls > waitsAt)
     world.later = later
@@ -140,7 +142,10 @@ it('does not undo a truncation during any disk call of a compaction', async () =
     log.truncateTo(2, () => {
       isTruncated = true
     })
-    while (!isTruncated) world.clock.advance(1)
+    while (!isTruncated) {
+      world.clock.advance(1)
+      await Promise.resolve()
+    }
     log.append(testBatch({ records: [{ key: 'new' }] }), { ...own, leaderEpoch: 1 })
     log.whenDurable(() => {})
     world.settle()

@@ -1,7 +1,9 @@
 /** The topics `t` and `T` on a file system that ignores case but preserves it, like the default on macOS. */
+
 import { expect, it } from 'vitest'
 import type { MemoryDisk } from '../../../src/runtime/memory/memory-disk.ts'
 import { JOURNAL, JournalWorld } from '../journal/support.ts'
+import { promoteFuture } from '../support/cleaning.ts'
 import { ManagedWorld } from '../support/managed-world.ts'
 
 const OTHER_ID = 'AAAAAAAAAAAAAAAAAAAAAg'
@@ -68,7 +70,7 @@ it('moves no log into a directory that has the other', async () => {
   expect(world.manager.createFuture('t', 0, target.path).ok).toBe(true)
   expect(world.manager.create('T', 0, OTHER_ID, target.properties.directoryId).ok).toBe(true)
 
-  expect(world.manager.promoteFuture('t', 0)).toBeNull()
+  expect(promoteFuture(world)).toBeNull()
   world.manager.abandonFuture('t', 0)
   expect(world.manager.createFuture('t', 0, target.path)).toMatchObject(CONFLICT)
   expect(target.isOffline).toBe(false)

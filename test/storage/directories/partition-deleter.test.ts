@@ -290,12 +290,12 @@ it('does not harm the next log with its name after a crash while its creation wa
   const left: MemoryDisk[] = []
   world.disk.fault = (operation, path) => {
     if (operation === 'remove') left.push(frozenCopy(world.disk))
-    return operation === 'write' && path.startsWith('/data/t-0/') ? 'ENOSPC' : null
+    return operation === 'open' && /^\/data\/t-0\/.*\.log$/.test(path) ? 'ENOSPC' : null
   }
   const topicId = 'BBBBBBBBBBBBBBBBBBBBBQ'
   expect(world.manager.create('t', 0, topicId).ok).toBe(false)
   world.disk.fault = () => null
-  expect(left.length).toBeGreaterThan(2)
+  expect(left.length).toBeGreaterThan(1)
   for (const disk of left) {
     const next = await ManagedWorld.started({}, ['/data'], 1, world.clock, disk)
     expect(next.manager.log('t', 0)?.corruption ?? null).toBeNull()

@@ -1,7 +1,9 @@
 /** Moves of partitions between the directories of one broker (AlterReplicaLogDirs, KIP-113). */
+
 import { describe, expect, it } from 'vitest'
 import { type MoveOutcome, ReplicaMove } from '../../../src/storage/directories/replica-move.ts'
 import { sizedBatch, testBatch } from '../support/batches.ts'
+import { promoteFuture, retain } from '../support/cleaning.ts'
 import { ManagedWorld } from '../support/managed-world.ts'
 
 const OPTIONS = { origin: 'client', leaderEpoch: 0, nowMs: 0 } as const
@@ -13,9 +15,9 @@ describe('a move between log directories', () => {
     const created = world.manager.createFuture('t', 0, '/b')
     if (!created.ok) throw new Error(created.message)
     created.log.whenDurable(() => {})
-    expect(world.manager.promoteFuture('t', 0)).toBeNull()
+    expect(promoteFuture(world)).toBeNull()
     world.settle()
-    expect(world.manager.promoteFuture('t', 0)).toBe(created.log)
+    expect(promoteFuture(world)).toBe(created.log)
     expect(world.manager.directories.map(({ isOffline }) => isOffline)).toEqual([false, false])
   })
 
@@ -37,7 +39,7 @@ describe('a move between log directories', () => {
     created.log.append(bytes, { origin: 'replica', leaderEpoch: 0, nowMs: 0 })
     created.log.whenDurable(() => {})
     world.settle()
-    const promoted = world.manager.promoteFuture('t', 0)
+    const promoted = promoteFuture(world)
     expect(promoted).toBe(created.log)
     expect(world.manager.log('t', 0)).toBe(created.log)
     expect([promoted?.highWatermark, promoted?.directoryPath]).toEqual([6, '/b'])
@@ -126,7 +128,7 @@ describe('a move between log directories', () => {
     copy?.whenDurable(() => {})
     world.settle()
     world.disk.fault = (operation, path) => (operation === 'syncDirectory' && path === '/b' ? 'EIO' : null)
-    expect(world.manager.promoteFuture('t', 0)).toBeNull()
+    expect(promoteFuture(world)).toBeNull()
     world.disk.fault = () => null
     expect([world.log().directoryPath, world.log().isOffline]).toEqual(['/a', false])
     world.kill(() => 0)
@@ -448,7 +450,7 @@ it.each([0, 3])(
     world.log().requestDurable()
     world.settle()
     world.log().setHighWatermark(3)
-    world.log().cleanup.applyRetention(world.clock.nowMs)
+    retain(world, world.log())
     expect(world.log().logStartOffset).toBeGreaterThan(0)
     expect(world.manager.createFuture('t', 0, '/b').ok).toBe(true)
     let refused = 0

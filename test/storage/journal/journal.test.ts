@@ -238,7 +238,12 @@ describe('stale entries', () => {
     const world = await JournalWorld.open()
     world.store('last')
     const log = world.log()
-    world.manager.remove(log, 'stray')
+    let isMoved = false
+    world.manager.strays.keep(log, false, () => {
+      world.manager.remove(log, 'stray')
+      isMoved = true
+    })
+    while (!isMoved) world.clock.advance(1)
     world.losePower(true)
     expect(world.content(log.state.segments.active.log.path).includes('last')).toBe(true)
   })

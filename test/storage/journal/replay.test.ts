@@ -180,7 +180,7 @@ it('restores a garbled tail whichever earlier byte of the segment is wrong', asy
     const damaged = Buffer.from(whole).fill(0x55, whole.length - BATCH.length)
     damaged[at] ^= 1
     world.disk.open(SEGMENT, 'read-write').writeSync([damaged], 0)
-    replayJournal({ ...world.another().directories[0].environment, markJournal() {} }, true)
+    replayJournal({ ...world.another().directories[0].environment, unmarkJournalSync() {} }, true)
     expect(world.content(SEGMENT).subarray(syncedBytes), `byte ${at}`).toEqual(whole.subarray(syncedBytes))
   }
 })
@@ -192,7 +192,7 @@ it.each([8, 70, 73, 100])(
     const other = testBatch({ baseOffset: 1, records: [{ value: 'X'.repeat(300) }] })
     const replaced = Buffer.concat([Buffer.alloc(count, 2), other])
     world.disk.open(SEGMENT, 'read-write').writeSync([replaced], 0)
-    replayJournal({ ...world.another().directories[0].environment, markJournal() {} }, true)
+    replayJournal({ ...world.another().directories[0].environment, unmarkJournalSync() {} }, true)
     expect(world.content(SEGMENT)).toEqual(replaced)
   },
 )
@@ -202,7 +202,7 @@ it("keeps the same records under a later epoch, as after a producer's retry", as
   const retried = testBatch({ baseOffset: 1, leaderEpoch: 7, records: [{ value: 'a' }] })
   const { length } = world.content(SEGMENT)
   world.disk.open(SEGMENT, 'read-write').writeSync([retried], length)
-  replayJournal({ ...world.another().directories[0].environment, markJournal() {} }, true)
+  replayJournal({ ...world.another().directories[0].environment, unmarkJournalSync() {} }, true)
   expect(world.content(SEGMENT).subarray(length, length + retried.length)).toEqual(retried)
 })
 
@@ -225,7 +225,7 @@ it('takes the reserved space of a full disk', async () => {
     stallTimeoutMs: () => 5_000,
     isInternalTopic: () => false,
   })
-  replayJournal({ ...world.another().directories[0].environment, volume, markJournal() {} }, true)
+  replayJournal({ ...world.another().directories[0].environment, volume, unmarkJournalSync() {} }, true)
   expect(await world.valuesAfterStart()).toEqual(ALL)
 })
 
@@ -274,7 +274,7 @@ it.each(['was deleted', 'has the marker of a new log'])('skips a segment that %s
   const before = world.content(SEGMENT)
   if (state === 'was deleted') world.disk.remove(SEGMENT)
   else world.disk.open('/data/t-0/.new', 'create').close()
-  replayJournal({ ...world.another().directories[0].environment, markJournal() {} }, true)
+  replayJournal({ ...world.another().directories[0].environment, unmarkJournalSync() {} }, true)
   // A power loss must not undo what the decision rested on.
   world.losePower()
   expect(world.content(SEGMENT)).toEqual(state === 'was deleted' ? null : before)

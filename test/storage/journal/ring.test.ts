@@ -18,7 +18,7 @@ function newRing() {
   const environment = {
     ...world.environment,
     random: { bytes: (sizeBytes) => Buffer.alloc(sizeBytes, 7) },
-    markJournal: (hasJournal) => marks.push(hasJournal),
+    unmarkJournalSync: () => marks.push(false),
   }
   const ring = new JournalRing(environment, RING_POSITION + RING_BLOCKS * BLOCK_BYTES + 100)
   /** Returns the code of each error that `work` reports. */

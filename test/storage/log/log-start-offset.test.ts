@@ -1,8 +1,10 @@
 /** The checkpointed log start offset may decrease with a truncation, and never otherwise. */
+
 import { expect, it } from 'vitest'
 import { limits } from '../../../src/runtime/limits.ts'
 import { saveEpochs } from '../../../src/storage/log/metadata-files.ts'
 import { sizedBatch, testBatch } from '../support/batches.ts'
+import { retain } from '../support/cleaning.ts'
 import { ManagedWorld } from '../support/managed-world.ts'
 
 const FROM_LEADER = { origin: 'replica', leaderEpoch: 1, nowMs: 0 } as const
@@ -75,7 +77,7 @@ it('the log start offset survives a power loss that restores deleted segments', 
   log.setHighWatermark(5)
   log.deleteRecordsBefore(3)
   await world.checkpoint()
-  log.cleanup.applyRetention(0)
+  retain(world, log, 0)
   // The first segment's name now implies the log start offset, but only while the earlier segments stay
   // deleted.
   expect(log.state.segments.first.baseOffset).toBe(3)

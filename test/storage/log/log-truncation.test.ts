@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import type { LogConfig } from '../../../src/storage/log/log-config.ts'
 import { sizedBatch, testBatch } from '../support/batches.ts'
+import { retain } from '../support/cleaning.ts'
 import { ManagedWorld } from '../support/managed-world.ts'
 import { corruptOffsets } from '../support/world.ts'
 
@@ -187,7 +188,7 @@ describe('a truncation below the recovery point', () => {
     world.disk.fault = (_operation, path) => (path === CHECKPOINT ? 'ENOSPC' : null)
     log.truncateTo(2, () => {})
     world.clock.advance(100)
-    expect(log.cleanup.applyRetention(world.clock.nowMs)).toBeGreaterThan(0)
+    expect(retain(world, log)).toBeGreaterThan(0)
     expect(log.logStartOffset).toBeGreaterThan(2)
     world.disk.fault = () => null
     world.clock.advance(2_000)

@@ -1,9 +1,11 @@
 /** Reads from the cache of recent appends, and the release of its memory. */
+
 import { expect, it } from 'vitest'
 import { limits } from '../../../src/runtime/limits.ts'
 import type { RecordsMemory } from '../../../src/storage/log/append/append-outcome.ts'
 import type { Log } from '../../../src/storage/log/log.ts'
 import { testBatch } from '../support/batches.ts'
+import { retain } from '../support/cleaning.ts'
 import { dice } from '../support/managed-world.ts'
 import { TestWorld } from '../support/world.ts'
 
@@ -117,7 +119,7 @@ it.each([
       log.setHighWatermark(log.logEndOffset)
       log.roll(world.clock.wallMs())
       log.deleteRecordsBefore(log.logEndOffset)
-      log.cleanup.applyRetention(world.clock.wallMs())
+      retain(world, log, world.clock.wallMs())
     },
   ],
   ['closing the log', (_world: TestWorld, log: Log) => log.close(() => {})],

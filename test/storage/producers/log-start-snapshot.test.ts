@@ -1,4 +1,5 @@
 /** The state of producers whose batches retention deleted must survive any crash or power loss. */
+
 import { expect, it } from 'vitest'
 import { firstSteps } from '../../../src/runtime/memory/crash-survival.ts'
 import type { MemoryDisk } from '../../../src/runtime/memory/memory-disk.ts'
@@ -6,6 +7,7 @@ import { ReplicaMove } from '../../../src/storage/directories/replica-move.ts'
 import type { Log } from '../../../src/storage/log/log.ts'
 import { frozenCopy } from '../../simulation/crash-points/scene.ts'
 import { markerBatch, testBatch } from '../support/batches.ts'
+import { retain } from '../support/cleaning.ts'
 import { ManagedWorld } from '../support/managed-world.ts'
 import { withoutTailMark } from '../support/world.ts'
 
@@ -41,7 +43,7 @@ it('ignores a snapshot if the batches after it were deleted', async () => {
   appendDurably(world, 6)
   world.log().setHighWatermark(7)
   world.log().deleteRecordsBefore(6)
-  world.log().cleanup.applyRetention(world.clock.nowMs)
+  retain(world, world.log())
   await world.checkpoint()
   world.kill()
   world.disk.fault = () => null
@@ -62,7 +64,7 @@ it('retries a snapshot once disk space is available', async () => {
 it('producer state survives a restart after all its batches were deleted', async () => {
   const world = await logOf(4, 60_000)
   world.clock.advance(60_000)
-  world.log().cleanup.applyRetention(world.clock.nowMs)
+  retain(world, world.log())
   expect([world.log().logStartOffset, world.log().logEndOffset]).toEqual([4, 4])
   expect(append(world.log(), 3)).toMatchObject({ ok: true, duplicate: true })
   await world.stop()
@@ -76,7 +78,7 @@ it('producer state survives a restart after all its batches were deleted', async
 it('producer state survives a power loss after all its batches were deleted', async () => {
   const world = await logOf(4, 60_000)
   world.clock.advance(60_000)
-  world.log().cleanup.applyRetention(world.clock.nowMs)
+  retain(world, world.log())
   world.disk.syncDirectorySync('/data/t-0')
   world.kill(() => 0)
   await world.start()
@@ -105,7 +107,7 @@ it.each([2, 4])(
     expect([log.durableOffset, log.recoveryTracker.recoveryPoint]).toEqual([6, 5])
     log.setHighWatermark(6)
     log.deleteRecordsBefore(start)
-    log.cleanup.applyRetention(world.clock.nowMs)
+    retain(world, log)
     world.disk.syncDirectorySync('/data/t-0')
     world.kill(() => 0)
     await world.start()
@@ -142,7 +144,7 @@ it('retention syncs nothing if no producer batch is deleted', async () => {
     if (operation === 'sync' && isSnapshot(path)) synced.push(path)
     return null
   }
-  expect(world.log().cleanup.applyRetention(world.clock.nowMs)).toBeGreaterThan(0)
+  expect(retain(world, world.log())).toBeGreaterThan(0)
   expect(synced).toEqual([])
 })
 
@@ -157,7 +159,7 @@ it('retention does not snapshot a producer epoch from a later marker', async () 
   world.disk.remove('/data/t-0/00000000000000000001.snapshot')
   log.setHighWatermark(2)
   log.deleteRecordsBefore(1)
-  expect(log.cleanup.applyRetention(world.clock.nowMs)).toBeGreaterThan(0)
+  expect(retain(world, log)).toBeGreaterThan(0)
   log.truncateTo(1, () => {})
   world.settle()
   expect(log.activeProducers()).toMatchObject([{ producerEpoch: 0, lastSequence: 0 }])
@@ -177,7 +179,7 @@ it.each([0, 7])(
       expect(world.log().recoveryTracker.recoveryPoint).toBe(point)
       world.log().setHighWatermark(7)
       world.log().deleteRecordsBefore(6)
-      world.log().cleanup.applyRetention(world.clock.nowMs)
+      retain(world, world.log())
       world.kill()
       world.disk.crashLeaving({ keepsNames: (_folder, index) => index < kept, content: () => firstSteps(0) })
       await world.start()
@@ -198,7 +200,7 @@ it.each([0, 7])(
 it('a snapshot does not restore truncated producer state when the epoch checkpoint failed on a full disk', async () => {
   const world = await logOf(3)
   world.log().deleteRecordsBefore(2)
-  world.log().cleanup.applyRetention(world.clock.nowMs)
+  retain(world, world.log())
   await world.stop()
   await world.start()
   world.disk.fault = (operation, path) =>
@@ -229,7 +231,7 @@ it('an epoch bumped by a marker survives whatever a power loss restores', async 
     world.clock.advance(10)
     log.setHighWatermark(4)
     log.deleteRecordsBefore(3)
-    log.cleanup.applyRetention(world.clock.nowMs)
+    retain(world, log)
     world.kill()
     world.disk.crashLeaving({ keepsNames: (_folder, index) => index < kept, content: () => firstSteps(0) })
     await world.start()
@@ -250,11 +252,12 @@ it('a snapshot at the log end survives the removal of the torn segment after it'
   world.log().setHighWatermark(4)
   world.log().deleteRecordsBefore(4)
   const left: MemoryDisk[] = []
-  world.disk.fault = () => {
+  world.disk.fault = (_, path) => {
     left.push(frozenCopy(world.disk))
-    return null
+    // Only the segments show where the log starts.
+    return path.includes('log-start-offset') ? 'ENOSPC' : null
   }
-  expect(world.log().cleanup.applyRetention(world.clock.nowMs)).toBeGreaterThan(0)
+  expect(retain(world, world.log())).toBeGreaterThan(0)
   world.disk.fault = () => null
   const starts = new Set<number>()
   for (const disk of left) {

@@ -1,11 +1,13 @@
 /**
  * Transaction recovery when a crash preserves only some of the log, the transaction index and the snapshot.
  */
+
 import { expect, it } from 'vitest'
 import { type ContentStep, firstSteps } from '../../../src/runtime/memory/crash-survival.ts'
 import type { MemoryDisk } from '../../../src/runtime/memory/memory-disk.ts'
 import { frozenCopy } from '../../simulation/crash-points/scene.ts'
 import { markerBatch, testBatch } from '../support/batches.ts'
+import { retain } from '../support/cleaning.ts'
 import { ManagedWorld } from '../support/managed-world.ts'
 import { withoutTailMark } from '../support/world.ts'
 
@@ -31,7 +33,7 @@ async function withTransaction(...then: readonly Buffer[]): Promise<ManagedWorld
 
 it('an abort also covers the records that a power loss restores', async () => {
   const world = await withTransaction(marker(false))
-  expect(world.log().cleanup.applyRetention(world.clock.nowMs)).toBeGreaterThan(0)
+  expect(retain(world, world.log())).toBeGreaterThan(0)
   world.kill(() => 0)
   await world.start()
   expect(world.log().logStartOffset).toBe(0)
@@ -42,7 +44,7 @@ it('a transaction reopens when a power loss removes its marker', async () => {
   const world = await withTransaction()
   world.log().append(marker(true), OWN)
   world.clock.turn()
-  expect(world.log().cleanup.applyRetention(world.clock.nowMs)).toBeGreaterThan(0)
+  expect(retain(world, world.log())).toBeGreaterThan(0)
   world.kill(() => 0)
   await world.start()
   world.log().setHighWatermark(2)
@@ -126,11 +128,12 @@ it('an abort is reported while its batches exist, wherever their deletion crashe
   log.setHighWatermark(3)
   log.deleteRecordsBefore(2)
   const left: MemoryDisk[] = []
-  world.disk.fault = () => {
+  world.disk.fault = (_, path) => {
     left.push(frozenCopy(world.disk))
-    return null
+    // Only the segments show where the log starts.
+    return path.includes('log-start-offset') ? 'ENOSPC' : null
   }
-  expect(log.cleanup.applyRetention(world.clock.nowMs)).toBeGreaterThan(0)
+  expect(retain(world, log)).toBeGreaterThan(0)
   world.disk.fault = () => null
   for (const disk of left) {
     const next = await ManagedWorld.started({}, ['/data'], 1, world.clock, disk)

@@ -1,4 +1,5 @@
 /** A log's producer snapshots are bounded by its segments. */
+
 import { expect, it } from 'vitest'
 import { limits } from '../../../src/runtime/limits.ts'
 import { writeInPlace } from '../../../src/storage/log/metadata-files.ts'
@@ -6,6 +7,7 @@ import { snapshotOffsets } from '../../../src/storage/producers/producer-replay.
 import { encodeProducerSnapshot } from '../../../src/storage/producers/producer-snapshot.ts'
 import { lowerLimits } from '../../services/limits.ts'
 import { testBatch } from '../support/batches.ts'
+import { retain } from '../support/cleaning.ts'
 import { ManagedWorld } from '../support/managed-world.ts'
 
 async function start() {
@@ -49,7 +51,7 @@ it('removes all snapshots of the segments that retention deletes', async () => {
   world.log().deleteRecordsBefore(5)
   world.settle()
   expect(snapshots()).toEqual([4, 5])
-  expect(world.log().cleanup.applyRetention(world.clock.nowMs)).toBeGreaterThan(0)
+  expect(retain(world, world.log())).toBeGreaterThan(0)
   expect(snapshots()).toEqual([5])
 })
 
@@ -69,7 +71,7 @@ it('removes at startup what earlier releases have left below the first segment',
   world.log().roll(world.clock.nowMs)
   world.log().deleteRecordsBefore(3)
   world.settle()
-  world.log().cleanup.applyRetention(world.clock.nowMs)
+  retain(world, world.log())
   for (const offset of ['1', '2'])
     writeInPlace(world.disk, `/data/t-0/${offset.padStart(20, '0')}.snapshot`, encodeProducerSnapshot([]))
   await restart()

@@ -2,6 +2,7 @@ import { expect, it } from 'vitest'
 import type { DiskErrorCode } from '../../../src/runtime/disk.ts'
 import { SYNC_FAILED_FILE } from '../../../src/storage/recovery/tail-rewrite.ts'
 import { markerBatch, testBatch } from '../support/batches.ts'
+import { retain } from '../support/cleaning.ts'
 import { ManagedWorld } from '../support/managed-world.ts'
 import { withoutTailMark } from '../support/world.ts'
 
@@ -99,13 +100,13 @@ it.each<DiskErrorCode>(['EIO', 'ENOSPC'])(
     // Retention syncs the snapshot, which is the only record of the producers once the first segment is
     // deleted.
     world.disk.fault = (operation, path) => (operation === 'sync' && path.endsWith('.snapshot') ? code : null)
-    world.log().cleanup.applyRetention(0)
+    retain(world, world.log(), 0)
     expect([world.log().isOffline, world.log().logStartOffset]).toEqual([true, 0])
     world.disk.fault = () => null
     world.kill()
     await world.start()
     persist()
-    world.log().cleanup.applyRetention(0)
+    retain(world, world.log(), 0)
     world.log().append(testBatch(), OWN)
     persist()
     world.kill(() => 0)

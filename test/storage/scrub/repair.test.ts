@@ -5,6 +5,7 @@ import { buildBatch } from '../../../src/protocol/records/builder.ts'
 import { markPurged } from '../../../src/storage/cleanup/purge-mark.ts'
 import { RangeReplacement } from '../../../src/storage/scrub/range-replacement.ts'
 import { markerBatch } from '../support/batches.ts'
+import { retain } from '../support/cleaning.ts'
 import { corruptOffsets } from '../support/world.ts'
 import { batchAt, Replica } from './support.ts'
 
@@ -206,7 +207,7 @@ describe('a repair', () => {
   it('misses no segment that retention or an earlier release has deleted', () => {
     const replica = new Replica(BATCHES, { segmentBytes: 10 * SIZE, retentionMs: -1 })
     replica.log.deleteRecordsBefore(10)
-    replica.log.cleanup.applyRetention(0)
+    retain(replica.world, replica.log, 0)
     replica.restart('crashed')
     expect([replica.log.logStartOffset, replica.world.files().includes('first-segment-10')]).toEqual([
       10,
@@ -334,7 +335,7 @@ describe('a repair between logs that are compacted differently', () => {
   it('takes only the same batch from a fuller log, also after a purge', async () => {
     const own = [full[0], full[2], full[4]]
     const replica = corruptAt([1], COMPACTED, own)
-    markPurged(replica.log.state, 6)
+    markPurged(replica.log.state, 6, () => {})
     await replica.repair([new Replica(full, COMPACTED)])
     expect(replica.bytes).toEqual(Buffer.concat(own))
   })
@@ -342,7 +343,7 @@ describe('a repair between logs that are compacted differently', () => {
   it('takes the same bytes for a zeroed page, also after a purge', async () => {
     const batches = BATCHES.filter((_, offset) => offset % 3 !== 1)
     const replica = new Replica(batches, COMPACTED)
-    markPurged(replica.log.state, 39)
+    markPurged(replica.log.state, 39, () => {})
     replica.corrupt(500, Buffer.alloc(1_000))
     await replica.repair([new Replica(batches, COMPACTED)])
     expect(replica.bytes).toEqual(Buffer.concat(batches))
@@ -361,7 +362,7 @@ describe('a repair between logs that are compacted differently', () => {
   it.each(['here', 'there'])('is refused if tombstones were purged %s', async (where) => {
     const replica = corruptAt([1], COMPACTED, sparse)
     const peer = new Replica(full, COMPACTED)
-    markPurged((where === 'here' ? replica : peer).log.state, 2)
+    markPurged((where === 'here' ? replica : peer).log.state, 2, () => {})
     expect([...(await replica.repair([peer])).obstacles]).toEqual([[1, 'needs-full-copy']])
   })
 

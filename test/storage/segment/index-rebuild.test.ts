@@ -10,6 +10,7 @@ import { segmentFileName } from '../../../src/storage/segment/segment-names.ts'
 import { lowerLimits } from '../../services/limits.ts'
 import { itIsKnownToFail } from '../../support/known-failure.ts'
 import { batchAt, Replica } from '../scrub/support.ts'
+import { retain } from '../support/cleaning.ts'
 import { dice } from '../support/managed-world.ts'
 
 const COUNT = 400
@@ -95,6 +96,7 @@ it.each(['exist', 'are missing'])('syncs the indexes of a sealed segment whose f
     })
     if (files === 'exist') await rebuild(replica)
     const built = indexesOf(replica).entries
+    replica.world.settle()
     replica.world.die(dice(seed))
     const found = ['index', 'timeindex'].map((role) => replica.world.content(segmentFileName(0, role)))
     expect(found.map((content) => content.toString('hex'))).toEqual(built)
@@ -190,7 +192,7 @@ it.each([
 ])('retention keeps a segment with %s for one round', async (_name, corrupt) => {
   const replica = sealed()
   corrupt(replica)
-  const applyRetention = () => replica.log.cleanup.applyRetention(replica.world.clock.nowMs + 10_000)
+  const applyRetention = () => retain(replica.world, replica.log, replica.world.clock.nowMs + 10_000)
   expect(await runInTurns(replica, applyRetention)).toBe(0)
   expect(applyRetention()).toBe(COUNT * SIZE)
 })
@@ -259,7 +261,7 @@ async function expectRetentionToSurviveBadEnd(batches: Buffer[]) {
     if (position + length >= COUNT * SIZE) throw new DiskError('EIO', pathOf('log'), 'a bad sector')
     return read(target, start, length, position)
   })
-  const freedBytes = await runInTurns(replica, () => replica.log.cleanup.applyRetention(2_100))
+  const freedBytes = await runInTurns(replica, () => retain(replica.world, replica.log, 2_100))
   expect({ freedBytes, isOffline: replica.log.isOffline }).toEqual({ freedBytes: 0, isOffline: false })
 }
 
@@ -312,7 +314,7 @@ it('retention frees a full disk although it cannot rebuild a small segment', () 
   replica.world.disk.fault = (operation, path) =>
     operation === 'truncate' && path.endsWith('index') ? 'ENOSPC' : null
   const { modifiedMs } = replica.log.state.segments.first
-  const applyRetention = (nowMs: number) => replica.log.cleanup.applyRetention(nowMs)
+  const applyRetention = (nowMs: number) => retain(replica.world, replica.log, nowMs)
   expect(applyRetention(modifiedMs)).toBe(0)
   expect(applyRetention(modifiedMs + 2_000)).toBeGreaterThanOrEqual(10 * SIZE)
 })
@@ -342,20 +344,6 @@ it('a lookup does not start at a wrong entry whose rebuild has failed', async ()
   expect(await lookUpOffset(replica, 1_003)).toBe(3)
 })
 
-it('leaves the sync to the next checkpoint on a slow disk', () => {
-  const { log, world } = sealed()
-  vi.spyOn(log.state.environment.volume, 'isSlow', 'get').mockReturnValue(true)
-  world.disk.fault = (operation) => (operation === 'sync' ? 'EIO' : null)
-  const { first } = log.state.segments
-  first.indexesUnsynced = false
-  rebuildIndexes(log.state, first)
-  world.settle()
-  expect({ isUnsynced: first.indexesUnsynced, isOffline: log.isOffline }).toEqual({
-    isUnsynced: true,
-    isOffline: false,
-  })
-})
-
 /** Repairs batch 99, which the indexes lack, and restarts before their rebuild has ended. */
 async function restartedAfterRepair(batches: Buffer[], how, isRangeKnown: boolean): Promise<Replica> {
   const replica = new Replica(batches, CONFIG)
@@ -381,7 +369,7 @@ it.each(['clean', 'checkpointed'])('a lookup finds repaired records after a %s r
 it('retention keeps a repaired batch with the newest timestamp after a restart', async () => {
   const batches = BATCHES.with(99, batchAt(99, 1, { baseTimestamp: 50_000 }, 58))
   const replica = await restartedAfterRepair(batches, 'clean', true)
-  const applyRetention = () => replica.log.cleanup.applyRetention(50_500)
+  const applyRetention = () => retain(replica.world, replica.log, 50_500)
   expect([await runInTurns(replica, applyRetention), applyRetention()]).toEqual([0, 0])
 })
 
@@ -392,7 +380,7 @@ it('retention does not trust an index whose rebuild has failed', async () => {
   vi.spyOn(first, 'resetIndexes').mockImplementationOnce(() => {
     throw new DiskError('EMFILE', pathOf('index'), 'too many open files')
   })
-  const applyRetention = () => replica.log.cleanup.applyRetention(2_000)
+  const applyRetention = () => retain(replica.world, replica.log, 2_000)
   for (let round = 0; round < 3; round++) expect(await runInTurns(replica, applyRetention)).toBe(0)
   expect(first.maxTimestampMs).toBe(1_399)
 })

@@ -34,3 +34,36 @@ export function settle(world: ManagedWorld, log: Log): void {
   world.settle()
   log.setHighWatermark(log.durableOffset)
 }
+
+/** Runs a round of retention through its syncs. Returns the number of bytes freed. */
+export function retain(
+  { clock }: Pick<ManagedWorld, 'clock'>,
+  log: Log,
+  nowMs = clock.nowMs,
+  replica = { isFollower: false, uploaded: null },
+): number {
+  let freedBytes = -1
+  log.cleanup.applyRetention(nowMs, replica, (bytes) => {
+    freedBytes = bytes
+  })
+  for (let waitedMs = 0; freedBytes < 0; waitedMs++) {
+    if (waitedMs > 10_000) throw new Error('retention has not ended')
+    clock.advance(1)
+  }
+  return freedBytes
+}
+
+/** Replaces the log of `t-0` with its future log. Returns null if that is not possible now. */
+export function promoteFuture(
+  { clock, manager }: Pick<ManagedWorld, 'clock' | 'manager'>,
+  topic = 't',
+): Log | null {
+  const future = manager.futureLog(topic, 0)
+  let isPrepared = false
+  if (future !== null)
+    manager.preparePromotion(future, (result) => {
+      isPrepared = result
+    })
+  clock.advance(5)
+  return isPrepared ? manager.promote(future) : null
+}

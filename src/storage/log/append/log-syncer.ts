@@ -121,6 +121,11 @@ export class LogSyncer {
     }
   }
 
+  onTopicIdWritten(): void {
+    this.#isTopicIdUnsynced = true
+    this.#isDirChanged = true
+  }
+
   /** Call after creating, renaming or removing a file in the partition directory. */
   markDirChanged(): void {
     this.#isDirChanged = true

@@ -3,15 +3,19 @@
  *
  * An append whose write fails is rolled back without a trace.
  */
+
 import { assert } from '../../../common/assert.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import type { DiskError } from '../../../runtime/disk.ts'
 import type { NamedBatch } from '../../checkpoint-format.ts'
+import { isPurgeMarkSaved, savePurgeMark } from '../../cleanup/purge-mark.ts'
+import { completeCreation } from '../../directories/stale-checkpoints.ts'
+import type { Done, Step } from '../../disk-errors.ts'
 import { RecoveryPointTracker } from '../../recovery/recovery-point.ts'
 import { allowGaps } from '../../recovery/tail-mark.ts'
 import { nextOffsetOf } from '../../segment/batch-info.ts'
 import type { LogListener } from '../log-listener.ts'
-import { advanceLastStableOffset, type LogState, setHighWatermark } from '../log-state.ts'
+import { advanceLastStableOffset, afterSwap, type LogState, setHighWatermark } from '../log-state.ts'
 import { saveEpochs } from '../metadata-files.ts'
 import { LogSyncer } from './log-syncer.ts'
 import { LogWriter, type QueuedAppend } from './log-writer.ts'
@@ -101,9 +105,9 @@ export class WritePipeline {
     }
   }
 
-  /** Runs `callback` when no write or sync is in flight. The caller must prevent new appends. */
+  /** Runs `callback` when no write, sync or swap is in flight. The caller must prevent new appends. */
   whenIdle(callback: () => void): void {
-    this.writer.whenIdle(() => this.syncer.whenIdle(callback))
+    afterSwap(this.#state, () => this.writer.whenIdle(() => this.syncer.whenIdle(callback)))
   }
 
   /** Rolls back the queued appends and fails every waiter, after the log directory failed. */
@@ -113,17 +117,24 @@ export class WritePipeline {
     this.#failDurableWaiters(-1)
   }
 
-  /** Keeps the promises of the log's tail mark. */
-  #prepareWrite(appends: readonly QueuedAppend[], done: (error: DiskError | null) => void): boolean {
-    const state = this.#state
-    if (state.tailMark === null) return false
-    if (appends.some(hasGap)) allowGaps(state)
-    if (state.epochs.isDurable) return false
-    // A write that fails at once calls back before the writer has begun to wait.
-    saveEpochs(state, (error) =>
-      error === null ? done(null) : state.environment.clock.endOfTurn(() => done(error)),
+  #prepareWrite(appends: readonly QueuedAppend[], done: Done): boolean {
+    const step = this.#nextPreparation(appends)
+    if (step === null) return false
+    // A step that fails at once calls back before the writer has begun to wait.
+    step((error) =>
+      error === null ? done(null) : this.#state.environment.clock.endOfTurn(() => done(error)),
     )
     return true
+  }
+
+  /** What must be durable before the appends are written. The last two keep the promises of the log's tail mark. */
+  #nextPreparation(appends: readonly QueuedAppend[]): Step | null {
+    const state = this.#state
+    if (state.awaitsMarker !== null) return (done) => completeCreation(state, this.syncer, done)
+    if (!isPurgeMarkSaved(state)) return (done) => savePurgeMark(state, done)
+    if (state.tailMark === null) return null
+    if (!state.allowsGaps && appends.some(hasGap)) return (done) => allowGaps(state, done)
+    return state.epochs.isDurable ? null : (done) => saveEpochs(state, done)
   }
 
   #onWritten(appends: readonly QueuedAppend[]): void {

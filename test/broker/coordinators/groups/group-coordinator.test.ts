@@ -1,4 +1,5 @@
 /** A group coordinator whose partition cannot commit still responds, and recovers as soon as it can. */
+
 import { beforeEach, expect, it } from 'vitest'
 import {
   type GroupTypes,
@@ -13,6 +14,7 @@ import type { Partition } from '../../../../src/broker/partitions/partition.ts'
 import type { GroupReply } from '../../../../src/coordination/groups/decision.ts'
 import { silentLog } from '../../../../src/runtime/log.ts'
 import { StoryHost } from '../../../coordination/groups/story-host.ts'
+import { promoteFuture } from '../../../storage/support/cleaning.ts'
 import { ManagedWorld } from '../../../storage/support/managed-world.ts'
 import { partitionOn } from '../../support/partition.ts'
 
@@ -262,7 +264,7 @@ it('restarts the load when the replica moves to another directory', () => {
   begun.log.requestDurable()
   storage.settle()
   const next = coordinate()
-  const moved = manager.promoteFuture('t', 0)
+  const moved = promoteFuture(storage)
   if (moved === null) throw new Error('the copy did not take over')
   partition.replaceLog(moved)
   storage.settle()
