@@ -382,8 +382,7 @@ export class PartitionRegistry {
     existed: boolean,
   ): void {
     const known = this.#byId.get(topicId)?.partitions.get(index)
-    if (known?.isLeader && this.#isPlannedMove(known, assigned))
-      this.#movedAcks.add(known, known.takeMovableAcks())
+    if (known?.isLeader && assigned.leaderEpoch > known.leaderEpoch) this.#maybeMoveAcks(known, assigned)
     if (!assigned.replicas.includes(this.#nodeId)) {
       this.#unplaced.delete(`${topicName}\0${index}`)
       if (known === undefined) return
@@ -411,12 +410,13 @@ export class PartitionRegistry {
     if (assigned.leader !== this.#nodeId) following.follow(partition, assigned.leader, assigned.leaderEpoch)
   }
 
-  /** A leader that was deposed for a fault may not reach its successor, and its clients must turn to that one at once. */
-  #isPlannedMove({ assigned: before }: Partition, after: PartitionImage): boolean {
-    if (after.leaderEpoch <= before.leaderEpoch || after.leader < 0) return false
+  /** Call when a leader's epoch ends. A leader that was deposed for a fault may not reach its successor, and its clients must turn to that one at once. */
+  #maybeMoveAcks(partition: Partition, after: PartitionImage): void {
     const broker = this.#image?.brokers.get(this.#nodeId)
     const isServing = broker !== undefined && (!broker.fenced || broker.inControlledShutdown)
-    return isServing && replicaImpairment(this.#impairments, after, this.#nodeId) === undefined
+    if (after.leader < 0) this.#movedAcks.completeAlone(partition, after)
+    else if (isServing && replicaImpairment(this.#impairments, after, this.#nodeId) === undefined)
+      this.#movedAcks.add(partition, partition.takeMovableAcks())
   }
 
   #open(
