@@ -83,7 +83,7 @@ interface Incarnation {
   readonly source: EventSource
   readonly clocks: IncarnationClocks
   readonly broker: Broker
-  state: 'starting' | 'serving' | 'stopping'
+  isStopping: boolean
 }
 
 export function hostOf(nodeId: number): string {
@@ -161,7 +161,7 @@ export class SimulatedNode {
     const machine = new VirtualClock(queue, source, this.clockErrors)
     const clocks = hooks.wrapClocks?.(machine) ?? { clock: machine, calendar: machine, end() {} }
 
-    const isServing = (): boolean => this.#incarnation?.state === 'serving'
+    const isServing = (): boolean => this.#incarnation?.broker.isServing === true
     // In a turn of its own, because the broker would catch the error and log it.
     const fail = (error: Error): void =>
       source.endOfTurn(() => {
@@ -187,7 +187,7 @@ export class SimulatedNode {
       hooks.wrapWorld?.(world, this.id) ?? world,
       this.#brokerOptions(),
     )
-    const incarnation: Incarnation = { endpoint, source, clocks, broker, state: 'starting' }
+    const incarnation: Incarnation = { endpoint, source, clocks, broker, isStopping: false }
     this.#incarnation = incarnation
     this.#attach(source)
     incarnation.broker.onFailed((error) => {
@@ -197,10 +197,9 @@ export class SimulatedNode {
 
     try {
       await incarnation.broker.start()
-      if (incarnation.state === 'starting') incarnation.state = 'serving'
     } catch (error) {
       // A stop during startup aborts the start.
-      if (incarnation.state === 'stopping') return
+      if (incarnation.isStopping) return
       world.log.error('Node failed to start', { reason: String(error) })
       if (this.#incarnation === incarnation) this.kill()
     }
@@ -233,7 +232,7 @@ export class SimulatedNode {
   async stop(): Promise<void> {
     const incarnation = this.#incarnation
     if (incarnation === null) return
-    incarnation.state = 'stopping'
+    incarnation.isStopping = true
     await incarnation.broker.stop()
     if (this.#incarnation === incarnation) this.kill()
   }

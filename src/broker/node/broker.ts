@@ -25,6 +25,8 @@ export interface Broker {
    * does, so that other brokers take over its partitions.
    */
   onFailed(listener: (error: Error) => void): void
+  /** False while the node starts or stops, also for a restart inside the process. */
+  readonly isServing: boolean
   /** The client listeners with their actual ports. Empty on a dedicated controller. */
   readonly endpoints: readonly Endpoint[]
 }
@@ -72,6 +74,9 @@ export function createBroker(config: BrokerConfig, world: World, options: Broker
     },
     onFailed(listener) {
       onFailed = listener
+    },
+    get isServing() {
+      return node.isReady
     },
     get endpoints() {
       return node.endpoints

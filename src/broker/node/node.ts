@@ -133,6 +133,10 @@ export class Node {
     this.#world = { ...world, ...this.#clusterClock.clocks, disk: this.#volumes.disk }
   }
 
+  get isReady(): boolean {
+    return this.#ready
+  }
+
   get endpoints(): readonly Endpoint[] {
     return this.#listeners?.opened ?? []
   }
