@@ -1,6 +1,22 @@
 /** The planted bugs that only the producers and consumers of kafkajs can show. */
 export const forwardingMutations = [
   {
+    name: 'a running client gets another gateway when it uses a further topic',
+    file: 'src/broker/forwarding/gateway.ts',
+    from: 'withGateway(usable, this.#choose(call))',
+    to: 'withGateway(usable, request.topics?.length === 2 ? (this.#choose(call) % 3) + 1 : this.#choose(call))',
+    invariant: 'resolved sends of kafkajs are kept',
+    faults: [],
+  },
+  {
+    name: 'a member keeps its partition and its position through a rewind',
+    file: 'src/coordination/groups/holds/move.ts',
+    from: 'reassignMoved(state, groupId, (id) => isMoved(changed, id), context)',
+    to: 'reassignMoved(state, groupId, () => false, context)',
+    invariant: 'a rewound kafkajs group receives its records again',
+    faults: [],
+  },
+  {
     name: 'a forwarded write is acknowledged at a position that its new leader lacks',
     file: 'src/broker/handlers/produce/forwardable-write.ts',
     from: '    const isStored =\n',
