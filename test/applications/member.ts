@@ -6,6 +6,7 @@
  * It reports `assigned PARTITION...`, `record PARTITION OFFSET ID`, `position PARTITION OFFSET`,
  * `watermarks PARTITION LOW HIGH`, `event NAME` and `crashed ERROR`, and prints `alive` every second.
  */
+import { constants, getPriority, setPriority } from 'node:os'
 import { join } from 'node:path'
 import { java, librdkafka } from '../interop/support/programs.ts'
 import { type Command, type Launched, launch } from '../support/processes.ts'
@@ -43,6 +44,8 @@ export class ProcessPool implements AsyncDisposable {
     const launched = launch(this.#commands.get(client), {
       env: { NODE_COMPILE_CACHE: COMPILE_CACHE, ...process.env },
     })
+    // Members that start together must not starve the brokers.
+    setPriority(launched.child.pid, Math.min(getPriority() + 10, constants.priority.PRIORITY_LOW))
     // A member whose process has exited reports that as its failure.
     launched.child.stdin.on('error', () => {})
     return launched

@@ -111,7 +111,9 @@ async function runOn(
     .filter((program) => !signalOf(program))
     .sort((a, b) => isSlow(b) - isSlow(a))
     .values()
-  const work = async () => {
+  // The programs that have shared the last restart still run, so each of them holds a place.
+  const work = async (place: number) => {
+    await running[place]
     for (const program of pending) await runOne(program)
   }
   await Promise.all([...running, ...range(concurrency).map(work)])

@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import kafkajs, { type Admin, type Kafka, type Message, type Producer } from 'kafkajs'
 import { kafkaOf } from '../cluster/support/kafkajs-client.ts'
 import { untilPasses } from '../support/wait.ts'
+import './idle-loop.ts'
 import { hasStep, type Program, range, recordIds } from './program.ts'
 
 const COMPACTED = {

@@ -3,6 +3,7 @@ import { createInterface } from 'node:readline'
 import kafkajs, { type Consumer, type Kafka, type KafkaMessage } from 'kafkajs'
 // Registers the codecs that users install as plug-ins.
 import '../../cluster/support/kafkajs-client.ts'
+import '../idle-loop.ts'
 import { until } from '../../support/wait.ts'
 
 /** An idle consumer sends only these. */
