@@ -88,6 +88,18 @@ function generateRestart({ nodes, application }: Settings, from: Reset, pick: Pi
   ]
 }
 
+/** Chance decides which member gets a partition, so without commits a second member takes the reset policy of the first. */
+function withAgreeingMembers(steps: Step[]): Step[] {
+  const running: Reset[] = []
+  return steps.map((step) => {
+    if (step.do === 'stop' || step.do === 'crash' || 'stopsAt' in step) running.shift()
+    if (step.do !== 'start') return step
+    const from = running[0] ?? step.from
+    running.push(from)
+    return { ...step, from }
+  })
+}
+
 export function generate(client: Client, seed: number): Program {
   const random = seededRandom(seed * CLIENTS.length + CLIENTS.indexOf(client))
   const pick: Pick = (...choices) => choices[Math.floor(random() * choices.length)]
@@ -124,5 +136,7 @@ export function generate(client: Client, seed: number): Program {
     partitions = episode.find((step) => 'partitions' in step)?.partitions ?? partitions
     steps.push(...episode, ...work())
   }
-  return { ...settings, steps: [...steps, { do: 'stop' }] }
+  const all: Step[] = [...steps, { do: 'stop' }]
+  const sharesResets = settings.groupId === 'fixed' && (commit === 'never' || commit === 'late')
+  return { ...settings, steps: sharesResets ? withAgreeingMembers(all) : all }
 }
