@@ -18,7 +18,9 @@ type Row = [Step, Observation?, Observation?]
 
 function kindsOf(rows: Row[], nodes: Program['nodes'] = 1): string[] {
   const steps = rows.map(([step]) => step)
-  const program: Program = { ...generate('kafkajs', 1), groupId: 'fixed', partitions: 1, nodes, steps }
+  const base = generate('kafkajs', 1)
+  const application = { ...base.application, commit: 'auto' } as const
+  const program: Program = { ...base, application, groupId: 'fixed', partitions: 1, nodes, steps }
   const kafka = rows.map(([, seen]) => ({ ends: [9], ...seen }))
   const sluice = rows.map(([, seen, other = seen]) => ({ ends: [9], ...other }))
   return judge(program, kafka, sluice).map(({ kind }) => kind)
@@ -56,7 +58,6 @@ describe('the judge of applications', () => {
   it.each<[string, Row[]]>([
     ['missing', [[WRITE], [{ do: 'start', from: 'earliest' }, got('a00 a01 a02'), got('a01 a02')]]],
     ['unwanted', [[WRITE], [START, {}, got('a02')]]],
-    ['unwanted', [...FIRST_RUN, [STOP], [WRITE], [{ ...START, seek: 'end' }, {}, got('e00')]]],
     ['repeated', [...FIRST_RUN, [STOP], [START, {}, got('c02')]]],
     ['repeated', [...FIRST_RUN, [RESTART, {}, got('c02')]]],
     ['repeated', [...UNCOMMITTED_RUN, [RESTART, LAGGING, { ...LAGGING, ...got('c02') }]]],
@@ -78,6 +79,11 @@ describe('the judge of applications', () => {
     ['end', [[{ do: 'start', from: 'none' }, { failure: 'crashed: NoOffsetForPartitionException' }, {}]]],
   ])('reports "%s"', (kind, rows) => {
     expect(kindsOf(rows)).toEqual([kind])
+  })
+
+  it('lets kafkajs ignore a seek to its default offset only behind a gateway', () => {
+    const rows: Row[] = [...FIRST_RUN, [STOP], [WRITE], [{ ...START, seek: 'end' }, {}, got('e00')]]
+    expect({ one: kindsOf(rows, 1), three: kindsOf(rows, 3) }).toEqual({ one: ['unwanted'], three: [] })
   })
 
   it('requires the REBALANCING event only without a gateway', () => {

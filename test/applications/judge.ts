@@ -8,13 +8,14 @@
  * 2. Behind a gateway, kafkajs emits no REBALANCING event.
  * 3. When a topic grows, the group's leader emits that event too.
  * 4. kafkajs rejoins when its gateway stops, and gets its uncommitted records again: at most once for each node that restarts.
+ * 5. Behind a gateway, kafkajs can ignore a seek to offset -1 in one of several partitions, as it does on Kafka if one broker leads them all.
  *
  * In these ways, two runs on Kafka differ from each other too:
  *
- * 5. While the only node restarts, kafkajs may run out of retries. It then emits CRASH, and rejoins once.
- * 6. A restart or a recreated topic causes more or fewer rejoins. So Kafka's repeats, events and dropped commits need not recur.
- * 7. A group that looks up the end of a new partition gets its first records only if the lookup precedes the write.
- * 8. Compaction may or may not have removed an overwritten record or a tombstone.
+ * 6. While the only node restarts, kafkajs may run out of retries. It then emits CRASH, and rejoins once.
+ * 7. A restart or a recreated topic causes more or fewer rejoins. So Kafka's repeats, events and dropped commits need not recur.
+ * 8. A group that looks up the end of a new partition gets its first records only if the lookup precedes the write.
+ * 9. Compaction may or may not have removed an overwritten record or a tombstone.
  */
 import { historyOf, type Situation } from './history.ts'
 import { type Observation, type Outcome, type Program, partitionOf, type Step, stepOf } from './program.ts'
@@ -54,9 +55,15 @@ function count(ids: string[], id: string): number {
   return ids.filter((one) => one === id).length
 }
 
-/** In these steps, timing decides whether and how often the client rejoins its group (6). */
+/** In these steps, timing decides whether and how often the client rejoins its group (7). */
 function disturbs(step: Step): boolean {
   return step.do === 'restart' || step.do === 'recreate'
+}
+
+/** An idle fetcher looks up one partition's end, and then overwrites the offsets that later seeks have reset meanwhile (5). */
+function mayIgnoreSeek({ client, nodes, application }: Program, step: Step): boolean {
+  const seeksDefault = step.do === 'start' && step.seek === 'end' && step.from === 'latest'
+  return seeksDefault && client === 'kafkajs' && nodes > 1 && application.commit === 'auto'
 }
 
 function* compareRecords(comparison: Comparison, group: number): Generator<Finding> {
@@ -81,7 +88,7 @@ function* compareRecords(comparison: Comparison, group: number): Generator<Findi
     // The record that outlives compaction shows whether Kafka's consumer read this part of the log.
     const allowed = isRemovable(id) ? count(expected, `${id.slice(0, -1)}1`) : onKafka
     if (onSluice <= Math.max(allowed, comparison.isUncommitted(id) ? rejoinsMax : 0)) return null
-    if (allowed === 0 && isNew && !owed.includes(id)) return 'unwanted'
+    if (allowed === 0 && isNew && !owed.includes(id) && !mayIgnoreSeek(program, step)) return 'unwanted'
     return isNew && onSluice === 1 ? null : 'repeated'
   }
   const verdicts = Map.groupBy(new Set([...expected, ...actual, ...owed]), verdictOf)
