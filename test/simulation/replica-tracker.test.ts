@@ -115,7 +115,7 @@ describe('the replica tracker', () => {
     const track = new ReplicaTracker(FOLDER, { isSyncedOnly: true, isCompacted: true })
     expect(track.scan(disk, true).batches).toHaveLength(3)
 
-    if (isMarked) markDeleted(disk, FOLDER)
+    if (isMarked) markDeleted(disk, FOLDER, () => {})
     disk.remove(`${FOLDER}/${FIRST}`)
     disk.syncDirectorySync(FOLDER)
     expect(track.scan(disk, false)).toMatchObject(expected)
