@@ -10,6 +10,7 @@
  *   the broker keeps serving reads, on short-lived connections. It refuses the writes that a successor would discard.
  */
 
+import { connectionNeeds } from '../../coordination/client-profile.ts'
 import { mayBeElected } from '../../coordination/replication/partition-leader.ts'
 import { checkNode } from '../../protocol/extensions/check-node.ts'
 import { describeHealth } from '../../protocol/extensions/describe-health.ts'
@@ -125,7 +126,7 @@ export class StaleMetadataGuard implements RequestInterceptor {
 
   #isServedWhileCutOff(request: unknown, { api, connection }: RequestContext): boolean {
     // A kafkajs consumer stops for good if no broker completes this request.
-    if (api.key === findCoordinator.key) return true
+    if (api.key === findCoordinator.key && connectionNeeds(connection).gateway) return true
 
     const { partitions, world } = this.#sources
     // A consumer at the end of a log gets no error, and a client that waits for a producer id gets only retriable ones.
