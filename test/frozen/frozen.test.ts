@@ -98,6 +98,11 @@ describe.each(Object.keys(ARCHIVES))('the data of %s', (name) => {
 
     for (const node of simulation.nodes) node.losePower()
     await simulation.start()
+    // The power may have failed between the commit and its markers, which the new coordinator sends again.
+    await until('the markers', async () => {
+      const { records } = await read()
+      return records.filter(({ key }) => key === 'added').length >= added.length
+    })
     const { records, ...rest } = await read()
     expect({ ...rest, records: records.filter(({ key }) => key !== 'added') }).toEqual(contents)
     expect(records.filter(({ key }) => key === 'added')).toMatchObject(added)
