@@ -14,7 +14,7 @@ type Cluster = BrokerCluster | KafkaCluster
 export type StartCluster = (nodes: number, settings: Record<string, string>) => Promise<Cluster>
 
 export interface Options {
-  /** How many programs without a restart run at once. A service counts as two. */
+  /** How many programs without a restart run at once. A service counts as four. */
   readonly concurrency: number
   trace?(line: string): void
   onOutcome?(program: AnyProgram, outcome: AnyOutcome): void
@@ -131,7 +131,7 @@ export async function runAll(
     const [first] = programs
     const cluster = await start(first.nodes, isService(first) ? SERVICE_SETTINGS : SETTINGS)
     const gathersLeaders = cluster instanceof BrokerCluster
-    const count = isService(first) ? Math.ceil(concurrency / 2) : concurrency
+    const count = isService(first) ? Math.ceil(concurrency / 4) : concurrency
     await runOn(cluster, programs, count, async (program, restart) => {
       const environment = { bootstrap: cluster.bootstrap, pool, gathersLeaders, restart, trace }
       const outcome = await (isService(program)
