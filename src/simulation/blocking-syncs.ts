@@ -33,13 +33,16 @@ export function withSyncCheck(disk: Disk, isServing: () => boolean, fail: (error
     if (!RECOVERS_FROM_CORRUPTION.test(stack))
       fail(new Error(`A serving broker has synced ${path} on its event loop: ${stack}`))
   }
-  const checked = (file: DiskFile): DiskFile =>
-    overriding(file, {
+  // A proxy would slow every read and write down.
+  const checked = (file: DiskFile): DiskFile => {
+    const syncSync = file.syncSync.bind(file)
+    return Object.assign(file, {
       syncSync() {
         check(file.path)
-        file.syncSync()
+        syncSync()
       },
     })
+  }
   return overriding(disk, {
     open: (path, mode) => checked(disk.open(path, mode)),
     syncDirectorySync(path) {
