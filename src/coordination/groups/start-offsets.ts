@@ -218,9 +218,13 @@ export function subscribedPartitions(
   const consumer = state.consumerGroups.get(groupId)
   const members =
     classic !== undefined && usesConsumerProtocolType(classic) ? [...classic.members.values()] : []
+  // A custom assigner may encode the subscription in its own way, and then only the assignment shows it.
   const subscribed = consumer
     ? subscribedTopicsOf(consumer)
-    : new Set(members.flatMap(subscribedTopicsOfMember))
+    : new Set([
+        ...members.flatMap(subscribedTopicsOfMember),
+        ...assignmentOf(state, groupId, null, topics).map(({ topic }) => topic),
+      ])
   return [...subscribed].flatMap((topic) =>
     Array.from({ length: topics.partitionCount(topic) }, (_, partition) => ({ topic, partition })),
   )
