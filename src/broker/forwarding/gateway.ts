@@ -14,6 +14,9 @@ import type { ClientConnection } from '../network/client-connection.ts'
 import type { ChannelServices } from '../peers/broker-channel.ts'
 import type { FetchForwarder } from './fetch-forwarder.ts'
 
+/** The default of kafkajs's `metadataMaxAge`, after which a client has refreshed its metadata by itself. */
+export const METADATA_AGE_MS_MAX = 300_000
+
 /** What the gateway needs of a request. */
 export interface GatewayCall {
   readonly clientId: string | null
@@ -33,9 +36,12 @@ export class Gateway {
   /** How often the brokers in Metadata responses have changed, and the monotonic time of the last change. */
   brokerChanges = { count: 0, lastMs: Number.NEGATIVE_INFINITY }
   #listedIds = ''
-  #table: GatewayTable | null = null
-  /** The connections that were open when this broker last lost slots, and how many of their requests it has failed since. */
-  readonly #refusalCounts = new WeakMap<GatewayCall['connection'], number>()
+  /** Undefined before the first image. */
+  #table: GatewayTable | null | undefined
+  /** When this broker last lost slots. After a start, it may have lost any. */
+  #lostSlotsMs = Number.NEGATIVE_INFINITY
+  /** How many requests of each connection it has failed since then. */
+  #refusalCounts = new WeakMap<GatewayCall['connection'], number>()
   readonly #services: () => Pick<ChannelServices, 'quorum' | 'config' | 'world'>
 
   constructor(services: () => Pick<ChannelServices, 'quorum' | 'config' | 'world'>) {
@@ -89,14 +95,15 @@ export class Gateway {
   }
 
   /**
-   * Sends a client to its new gateway while this broker keeps running. Returns the error with which its request must fail, or 0.
+   * Sends a client to its new gateway, also one that was idle while this broker restarted. Returns the error with which its request must fail, or 0.
    *
    * Each of `codes` is returned once on a connection. A client that only resembles kafkajs may be here because this broker leads its
    * partitions, and must be served when it comes back.
    */
   takeRefusal(api: ProfiledApi, call: VersionedCall, codes: readonly number[]): number {
     const { connection } = call
-    const count = this.#refusalCounts.get(connection) ?? codes.length
+    if (this.#services().world.clock.monotonicMs() - this.#lostSlotsMs > METADATA_AGE_MS_MAX) return 0
+    const count = this.#refusalCounts.get(connection) ?? 0
     if (count >= codes.length || connection.view !== 'gateway' || !this.hidesLeadersFrom(api, call)) return 0
 
     const isLeaving = this.hasSuccessorFor(call)
@@ -104,7 +111,7 @@ export class Gateway {
     return isLeaving ? (codes[count] as number) : 0
   }
 
-  onMetadataChanged(connections: Iterable<ClientConnection>): void {
+  onMetadataChanged(): void {
     const { quorum, config, world } = this.#services()
     const listedIds = [...quorum.image.brokers.values()]
       .filter(isActive)
@@ -115,11 +122,15 @@ export class Gateway {
     this.#listedIds = listedIds
 
     const table = recordedTable(quorum.image)
-    const hasLostSlots = this.#table?.some((id, slot) => id === config.nodeId && table?.[slot] !== id)
+    const hasLostSlots =
+      this.#table === undefined
+        ? table !== null
+        : this.#table?.some((id, slot) => id === config.nodeId && table?.[slot] !== id)
     this.#table = table
     // A stopping broker closes its connections instead (`send-away.ts`).
     if (!hasLostSlots || this.isStopping) return
-    for (const connection of connections) this.#refusalCounts.set(connection, 0)
+    this.#lostSlotsMs = world.clock.monotonicMs()
+    this.#refusalCounts = new WeakMap()
     this.sendConsumersAway()
   }
 

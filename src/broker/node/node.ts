@@ -366,7 +366,7 @@ export class Node {
 
     if (this.#mayCoordinate) {
       groups.follow(image)
-      parts.services.gateway.onMetadataChanged(this.#listeners?.connections ?? [])
+      parts.services.gateway.onMetadataChanged()
       parts.services.absentMembers.onMetadataChanged()
       parts.services.commitlessProofs.follow(parts.services.quorum.image)
       parts.services.transactions.follow(image)

@@ -1,5 +1,6 @@
 /** A running client changes its gateway only if that broker stops or fails, or an operator spreads the clients. */
 import { describe, expect, it } from 'vitest'
+import { METADATA_AGE_MS_MAX } from '../../../src/broker/forwarding/gateway.ts'
 import { callBalancer } from '../../../src/client/internal.ts'
 import { describeClientMoves, describePlaces } from '../../../src/common/reports/topic-places.ts'
 import { forwardingCluster } from './support.ts'
@@ -49,6 +50,20 @@ describe.each([0, 2])('with %i brokers beside the three voters', (extraBrokers) 
       expect(await Array.fromAsync([1, 2, 3], gatewaysAt)).toEqual([after, after, after])
     },
   )
+})
+
+it('sends away a client that was idle while its gateway restarted, for as long as it can have the old metadata', async () => {
+  const { simulation, run, connect, untilWell } = await gatewayCluster()
+  await run(simulation.node(1).stop())
+  await simulation.start()
+  await untilWell()
+  const useFormer = async () => [
+    await run(connect(1).send('<a>')),
+    (await run(connect(1).poll({ 1: 0 }, { maxWaitMs: 100 })))[1],
+  ]
+  expect(await useFormer()).toEqual([NOT_LEADER, 'REBALANCE_IN_PROGRESS'])
+  await simulation.pass(METADATA_AGE_MS_MAX)
+  expect(await useFormer()).toEqual([0, []])
 })
 
 it('names the gateway at once, beside clients with the same id at other brokers and a frozen broker', async () => {

@@ -28,13 +28,11 @@ import { limits } from '../../../runtime/limits.ts'
 import type { World } from '../../../runtime/world.ts'
 import { type AbsentMembers, absenceOf } from '../../coordinators/groups/absent-member-lists.ts'
 import type { FetchedPartition } from '../../fetch/partition-fetch.ts'
-import type { Gateway } from '../../forwarding/gateway.ts'
+import { type Gateway, METADATA_AGE_MS_MAX } from '../../forwarding/gateway.ts'
 import { type Call, clientOf } from '../../requests/call.ts'
 
 /** A shorter time between a fetch response and the next fetch is no back-off. kafkajs backs off for at least 240 ms by default. */
 const MEMBER_REDIRECT_PAUSE_MS_MIN = 100
-/** The default of `metadataMaxAge`, after which a client has the present list of brokers. */
-const METADATA_AGE_MS_MAX = 300_000
 /**
  * The first error makes the member stop its fetchers and join, but only the group's leader then refreshes its metadata. Any other
  * member fetches here again at once. The second error makes it refresh while its fetcher for the new gateway has just begun to sleep.
