@@ -8,7 +8,12 @@ import { decideJoinGroup } from './decide/join-group.ts'
 import { decideLeaveGroup } from './decide/leave-group.ts'
 import { decideOffsetCommit, decideTxnOffsetCommit } from './decide/offset-commit.ts'
 import { decideOffsetDelete } from './decide/offset-delete.ts'
-import { decideCommitlessRead, decideEndLookedUp, decideStartsFound } from './decide/starts.ts'
+import {
+  decideCommitlessRead,
+  decideEndLookedUp,
+  decideStartsFound,
+  decideTopicsAwaited,
+} from './decide/starts.ts'
 import { decideSyncGroup } from './decide/sync-group.ts'
 import {
   decideInitialDelayEnded,
@@ -88,6 +93,8 @@ export function decide(state: GroupsState, command: GroupCommand, context: Group
       return decideEvictGroups(state, command.groupIds, context)
     case 'starts-found':
       return decideStartsFound(state, command, context)
+    case 'topics-awaited':
+      return decideTopicsAwaited(state, command, context)
     case 'end-looked-up':
       return decideEndLookedUp(state, command, context)
     case 'commitless-read':

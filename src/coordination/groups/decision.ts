@@ -190,6 +190,13 @@ export interface StartsFoundEvent {
   readonly policy?: StartPolicy
 }
 
+/** A member has subscribed to these topics, which do not exist, and of which the group has no record. */
+export interface TopicsAwaitedEvent {
+  readonly type: 'topics-awaited'
+  readonly groupId: string
+  readonly topics: readonly string[]
+}
+
 /** A member's lookup has shown that it starts at the end of these partitions. */
 export interface EndLookedUpEvent {
   readonly type: 'end-looked-up'
@@ -230,6 +237,7 @@ export type GroupEvent =
   | { readonly type: 'evict-groups'; readonly groupIds: readonly string[] }
   | { readonly type: 'topics-deleted'; readonly topics: readonly string[] }
   | StartsFoundEvent
+  | TopicsAwaitedEvent
   | EndLookedUpEvent
   | CommitlessReadEvent
   /** The parts of a `ShareStateChange` that succeeded. */

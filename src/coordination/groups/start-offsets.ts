@@ -12,6 +12,7 @@
  * Every offset record also has the topic's partition count from when the group began to read it. A partition beyond that count
  * has no records from before the group's time, so the group starts at its beginning.
  */
+import { ZERO_UUID } from '../../protocol/uuid.ts'
 import type { TopicPartition } from '../../common/partitions.ts'
 import {
   commitlessTag,
@@ -208,12 +209,8 @@ export function assignmentOf(
     })
 }
 
-/** Every partition of the topics to which any member subscribes. A kafkajs leader assigns only its own topics. */
-export function subscribedPartitions(
-  state: GroupsState,
-  groupId: string,
-  topics: TopicLookup,
-): TopicPartition[] {
+/** The topics to which any member subscribes, whether or not they exist. A kafkajs leader assigns only its own. */
+export function allSubscribedTopics(state: GroupsState, groupId: string, topics: TopicLookup): string[] {
   const classic = state.groups.get(groupId)
   const consumer = state.consumerGroups.get(groupId)
   const members =
@@ -225,20 +222,17 @@ export function subscribedPartitions(
         ...members.flatMap(subscribedTopicsOfMember),
         ...assignmentOf(state, groupId, null, topics).map(({ topic }) => topic),
       ])
-  return [...subscribed].flatMap((topic) =>
-    Array.from({ length: topics.partitionCount(topic) }, (_, partition) => ({ topic, partition })),
-  )
+  return [...subscribed]
 }
 
-/** The members with this client id and host that may be fetching the partition, one of each group. */
+/** The members with this client id that may be fetching the partition, one of each group. */
 export function* ownersAmong(
   state: GroupsState,
-  client: { readonly clientId: string; readonly clientHost: string },
+  client: { readonly clientId: string },
   { topic, partition }: TopicPartition,
   topics: TopicLookup,
 ): Generator<{ readonly groupId: string; readonly memberId: string }> {
-  const isClient = ({ clientId, clientHost }: typeof client): boolean =>
-    clientId === client.clientId && clientHost === client.clientHost
+  const isClient = ({ clientId }: typeof client): boolean => clientId === client.clientId
   for (const [groupId, group] of state.groups) {
     const members = usesConsumerProtocolType(group) ? (group.stored?.members ?? []) : []
     const owner = members.find(
@@ -302,6 +296,17 @@ export function positionRecord(
     _unknownTaggedFields: offsetTags(position),
   }
   return { type: 'OffsetCommit', key: { group, topic, partition }, value }
+}
+
+/** The record of a topic that does not exist now. The group will read it from its beginning, as if all its partitions had been added. */
+export function missingTopicRecord(
+  groupId: string,
+  topic: string,
+  fields: Pick<CommittedOffset, 'startPolicy' | 'isCommitless'>,
+  nowMs: number,
+): OffsetRecord {
+  const start = { offset: NO_OFFSET, startOffset: 0n, partitionCount: 1, topicId: ZERO_UUID, ...fields }
+  return positionRecord(groupId, { topic, partition: 0 }, start, nowMs)
 }
 
 export function offsetTags(fields: TaggedFields): OffsetRecord['value']['_unknownTaggedFields'] {

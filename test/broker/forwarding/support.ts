@@ -53,9 +53,10 @@ export async function forwardingCluster({
         ])
   const createTopic = () => run(admin.createTopics([{ name: TOPIC, replicas, configs }]))
   await createTopic()
-  const { world } = simulation.client('app')
+  const worlds = new Map()
 
-  function connect(node: number, clientId = defaultClientId) {
+  function connect(node: number, clientId = defaultClientId, host = 'app') {
+    const world = worlds.getOrInsertComputed(host, () => simulation.client(host).world)
     let socket = null
     const network = { connect: async (...args) => (socket = await world.network.connect(...args)) }
     const connection = new KafkajsConnection({ ...world, network }, clientId, {

@@ -1,11 +1,14 @@
 /**
  * Proves that a kafkajs group reads on without commits (`coordination/groups/start-offsets.ts`).
  *
- * kafkajs fetches past records only when its handler has returned, and with `autoCommit` only after their commit. But a fetch names
- * no group, and several may have its client id and host. So the proof is by counting:
+ * kafkajs fetches past a whole response only when its handler has returned, and with `autoCommit` only after its commit. Part of a response
+ * proves nothing: after a change of the gateway, a second fetcher follows the handler record by record.
  *
- * 1. A connection fetches past records of a partition.
- * 2. Every coordinator lists the groups in which that client id and host own the partition.
+ * A fetch names no group, and several may have its client id. Its host tells nothing, because each broker may see another address. So
+ * the proof is by counting:
+ *
+ * 1. A connection fetches past all records that it has received of a partition.
+ * 2. Every coordinator lists the groups in which that client id owns the partition.
  * 3. A member has one connection for its fetches, and each connection that still fetches is a member's. So if as many of them have
  *    passed records as there are groups, the member of each group has.
  * 4. The coordinators list the same groups again, so none has come or gone during step 3.
@@ -28,6 +31,7 @@ import {
   baseOffset,
   batchSizeBytes,
   isControl,
+  lastOffset,
   producerId,
   recordCount,
 } from '../../../protocol/records/batch.ts'
@@ -43,7 +47,7 @@ type FetchedPartition = NonNullable<
   NonNullable<FetchResponseInput['responses']>[number]['partitions']
 >[number]
 
-/** The first records of a partition in a response. Times are monotonic. */
+/** The last record of a partition in a response. Times are monotonic. */
 interface Delivery extends TopicPartition {
   readonly offset: bigint
   readonly atMs: number
@@ -51,8 +55,8 @@ interface Delivery extends TopicPartition {
 
 /** A connection on which kafkajs fetches. */
 interface Reader {
-  readonly client: Pick<ReadersQuery, 'principal' | 'clientId' | 'clientHost'>
-  /** The readers with this client id and host, including this one. */
+  readonly client: Pick<ReadersQuery, 'principal' | 'clientId'>
+  /** The readers with this client id, including this one. */
   readonly lookalikes: Set<Reader>
   /** Of its last fetch. */
   topics: FetchRequest['topics']
@@ -77,11 +81,12 @@ function fetchOffsetOf({ topics }: Reader, id: TopicPartition): bigint | undefin
   return partitions.find(({ partition }) => partition === id.partition)?.fetchOffset
 }
 
-/** The first batch that reaches the handler whole. kafkajs passes markers and aborted records without a commit. */
-function firstHandledOffset(
+/** The end of the last batch that reaches the handler whole. kafkajs passes markers and aborted records without a commit. */
+function lastHandledOffset(
   { records, abortedTransactions }: FetchedPartition,
   fromOffset: bigint,
 ): bigint | null {
+  let handledOffset: bigint | null = null
   // A kafkajs consumer gets no file regions.
   for (const buffer of (records ?? []) as readonly Buffer[])
     for (let at = 0; at < buffer.length; at += batchSizeBytes(buffer, at)) {
@@ -90,16 +95,16 @@ function firstHandledOffset(
         (one) => one.producerId === BigInt(producerId(buffer, at)),
       )
       if (offset >= fromOffset && recordCount(buffer, at) > 0 && !isControl(buffer, at) && !mayBeAborted)
-        return offset
+        handledOffset = BigInt(lastOffset(buffer, at))
     }
-  return null
+  return handledOffset
 }
 
 export class CommitlessProofs implements RequestInterceptor {
   readonly #services: () => Services
   readonly #channel: BrokerChannel<ReadersQuery, FoundReaders>
   readonly #readers = new WeakMap<Connection, Reader>()
-  /** By host and client id. */
+  /** By client id. */
   readonly #clients = new Map<string, Set<Reader>>()
 
   constructor(services: () => Services) {
@@ -142,7 +147,7 @@ export class CommitlessProofs implements RequestInterceptor {
       for (const fetched of partitions) {
         if (!fetched.records?.length) continue
         const id = { topic, partition: fetched.partitionIndex ?? 0 }
-        const offset = firstHandledOffset(fetched, fetchOffsetOf(reader, id) ?? 0n)
+        const offset = lastHandledOffset(fetched, fetchOffsetOf(reader, id) ?? 0n)
         if (offset !== null) reader.delivered.push({ ...id, offset, atMs })
       }
     return body
@@ -160,9 +165,9 @@ export class CommitlessProofs implements RequestInterceptor {
     return this.#services().world.clock.monotonicMs()
   }
 
-  #addReader({ connection, principal, clientId, clientAddress }: RequestContext): Reader {
-    const client = { principal, clientId: clientId ?? '', clientHost: `/${clientAddress}` }
-    const key = `${client.clientHost} ${client.clientId}`
+  #addReader({ connection, principal, clientId }: RequestContext): Reader {
+    const client = { principal, clientId: clientId ?? '' }
+    const key = client.clientId
     const lookalikes = this.#clients.getOrInsertComputed(key, () => new Set())
     const reader: Reader = {
       client,

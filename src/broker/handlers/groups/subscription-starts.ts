@@ -1,12 +1,13 @@
 /** Stores a group's start offsets in all its subscribed topics before a member gets its assignment. `coordination/groups/start-offsets.ts` has the rules. */
 
+import { topicNameProblem } from '../../../coordination/metadata/topic-name.ts'
 import { listFirst } from '../../../common/list-first.ts'
 import { partitionName, type TopicPartition } from '../../../common/partitions.ts'
 import { pausedPartitions } from '../../../coordination/groups/holds/pause.ts'
 import {
   firstOfNewTopics,
   NO_OFFSET,
-  subscribedPartitions,
+  allSubscribedTopics,
   withoutStart,
 } from '../../../coordination/groups/start-offsets.ts'
 import type { StartPolicy } from '../../../coordination/groups/state.ts'
@@ -43,8 +44,21 @@ export function afterStoringStarts(
   const { topics } = context
   const readable = (partitions: readonly TopicPartition[]): TopicPartition[] =>
     partitions.filter(({ topic }) => permissions.allows('READ', 'Topic', topic))
-  const subscribed = subscribedPartitions(state, groupId, topics)
+  const names = allSubscribedTopics(state, groupId, topics)
+  const subscribed = names.flatMap((topic) =>
+    Array.from({ length: topics.partitionCount(topic) }, (_, partition) => ({ topic, partition })),
+  )
+  const coordinator = broker.groups.of(groupId)
   if (usesStarts) {
+    const awaited = names.filter(
+      (topic) =>
+        topics.idOf(topic) === undefined &&
+        !state.offsets.get(groupId)?.has(topic) &&
+        topicNameProblem(topic) === undefined &&
+        permissions.allows('READ', 'Topic', topic),
+    )
+    if (awaited.length > 0 && typeof coordinator !== 'number')
+      coordinator.execute({ type: 'topics-awaited', groupId, topics: awaited })
     const missing = readable(withoutStart(state, groupId, subscribed, context))
     continueAfter(call, storeStarts(broker, groupId, missing, startsAtEnd ? 'end' : 'unknown'), respond)
     return
@@ -58,7 +72,6 @@ export function afterStoringStarts(
     logStartOffset: NO_OFFSET,
     endOffset: NO_OFFSET,
   }))
-  const coordinator = broker.groups.of(groupId)
   if (starts.length > 0 && typeof coordinator !== 'number')
     coordinator.execute({ type: 'starts-found', groupId, starts })
   if (paused.length > 0) continueAfter(call, storeStarts(broker, groupId, paused, 'any'), respond)

@@ -8,18 +8,20 @@ import type {
   GroupsContext,
   GroupsDecision,
   StartsFoundEvent,
+  TopicsAwaitedEvent,
 } from '../decision.ts'
 import { noChange } from '../draft.ts'
 import {
   assignmentOf,
   findOffsetRecord,
   keepsStart,
+  missingTopicRecord,
   NO_OFFSET,
   partitionCounts,
   positionRecord,
   withoutStart,
 } from '../start-offsets.ts'
-import { type CommittedOffset, type GroupsState, hasPendingOffset } from '../state.ts'
+import { type CommittedOffset, exceedsKeyLimit, type GroupsState, hasPendingOffset } from '../state.ts'
 
 export function decideStartsFound(
   state: GroupsState,
@@ -59,6 +61,16 @@ export function decideStartsFound(
     return positionRecord(groupId, start, { offset: NO_OFFSET, ...place, topicId, partitionCount }, nowMs)
   })
   return { ...noChange, records }
+}
+
+export function decideTopicsAwaited(
+  state: GroupsState,
+  { groupId, topics }: TopicsAwaitedEvent,
+  { config, nowMs }: GroupsContext,
+): GroupsDecision {
+  if (!config.hasStartOffsets(groupId) || exceedsKeyLimit(state, groupId, topics.length)) return noChange
+  const fields = { startPolicy: 'unknown', isCommitless: false } as const
+  return { ...noChange, records: topics.map((topic) => missingTopicRecord(groupId, topic, fields, nowMs)) }
 }
 
 /** Only the lag needs this: it counts from the start offset once the group is known to begin there. */

@@ -13,7 +13,7 @@ import { noChange } from '../draft.ts'
 import { reassignMoved } from '../holds/move.ts'
 import type { GroupRecord } from '../record.ts'
 import { forgetDeletedTopics } from '../share/share-state.ts'
-import { hasCommits, isCommitless, NO_OFFSET, positionRecord } from '../start-offsets.ts'
+import { hasCommits, isCommitless, missingTopicRecord } from '../start-offsets.ts'
 import { committedOffset, type GroupsState, pendingKey } from '../state.ts'
 import { offsetTombstone } from '../tombstones.ts'
 
@@ -84,17 +84,11 @@ function restartTopics(
   context: GroupsContext,
 ): GroupsDecision {
   const start = {
-    offset: NO_OFFSET,
-    startOffset: 0n,
     // Java's or librdkafka's consumer would get it as a commit, and without commits of its own would return there for ever.
     startPolicy: hasCommits(state, groupId) ? 'any' : 'unknown',
     isCommitless: isCommitless(state, groupId),
-    partitionCount: 1,
-    topicId: ZERO_UUID,
   } as const
-  const records = topics.map((topic) =>
-    positionRecord(groupId, { topic, partition: 0 }, start, context.nowMs),
-  )
+  const records = topics.map((topic) => missingTopicRecord(groupId, topic, start, context.nowMs))
 
   // Other members keep their partitions in a rebalance. Their clients notice a deletion themselves.
   const group = state.groups.get(groupId)

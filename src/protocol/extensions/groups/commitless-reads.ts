@@ -46,8 +46,7 @@ export const findReaders = api({
       struct({
         principal: string(),
         clientId: string(),
-        // In DescribeGroups format: `/127.0.0.1`.
-        clientHost: string(),
+        clientHost: string({ until: 0 }),
         // From version 1, there is one.
         queried: array(struct(partition)),
         starts: array(struct({ ...partition, groupId: string(), offset: int64() }), { until: 0 }),
@@ -84,7 +83,10 @@ export const findReaders = api({
 })
 
 type FindReadersResponse = Value<typeof findReaders.response>
-export type ReadersQuery = Omit<Value<typeof findReaders.request>['clients'][number], 'starts' | 'handedOver'>
+export type ReadersQuery = Omit<
+  Value<typeof findReaders.request>['clients'][number],
+  'clientHost' | 'starts' | 'handedOver'
+>
 export type FoundReaders = Pick<FindReadersResponse['clients'][number], 'groups' | 'searched'>
 export type ReaderGroup = FoundReaders['groups'][number]
 

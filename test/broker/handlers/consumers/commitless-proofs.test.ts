@@ -85,6 +85,24 @@ describe('a group keeps its start', () => {
     expect(await restart(failing)).toBe(3)
   })
 
+  it('if it fetches past only a part of its response, as a second fetcher does during a handler', async () => {
+    const { start, send, restart } = await stockCluster()
+    const worker = await start()
+    for (const _ of [1, 2, 3]) await send(1)
+    for (const offset of [3, 4, 5]) await worker.fetch(offset)
+    expect(await restart(worker)).toBe(3)
+  })
+
+  it('while it is paused, beside a group with its client id whose coordinator sees another address', async () => {
+    const { start, member, send, restart } = await stockCluster()
+    const paused = await start()
+    const other = await member({ software: null, groupId: 'other', hostAtCoordinator: 'translated' })
+    await other.join()
+    await send(2)
+    await readOn(other)
+    expect(await restart(paused)).toBe(3)
+  })
+
   it.each(['stays', 'leaves', 'leaves and keeps its connection'])(
     'while it is paused, and another group with its client id reads on and %s',
     async (end) => {

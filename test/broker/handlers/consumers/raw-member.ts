@@ -28,8 +28,8 @@ export async function groupCluster(options = {}) {
   }
   await moveCoordinator([2, 3, 1])
 
-  async function open(node: number, clientId: string, software: string | null) {
-    const connection = connect(node, clientId)
+  async function open(node: number, clientId: string, software: string | null, host = 'app') {
+    const connection = connect(node, clientId, host)
     if (software !== null)
       await run(
         connection.request(apiVersions, 3, { clientSoftwareName: software, clientSoftwareVersion: '4' }),
@@ -37,8 +37,14 @@ export async function groupCluster(options = {}) {
     return connection
   }
 
-  async function member({ groupId = 'g', clientId = 'app', software = 'java', node = 2 } = {}) {
-    const coordinator = await open(node, clientId, software)
+  async function member({
+    groupId = 'g',
+    clientId = 'app',
+    software = 'java',
+    node = 2,
+    hostAtCoordinator = 'app',
+  } = {}) {
+    const coordinator = await open(node, clientId, software, hostAtCoordinator)
     const leader = await open(1, clientId, software)
     const id = { groupId, memberId: '', generationId: -1 }
     const protocols = [{ name: 'range', metadata: encodeSubscription([TOPIC]) }]
