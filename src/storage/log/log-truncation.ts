@@ -161,7 +161,7 @@ export class LogTruncator {
     const retry = (): void => this.#execute(job, done)
     recoveryTracker.lowerRecoveryPoint(job.recoveryPoint, () =>
       syncer.journalTail.release(() => {
-        const { removalCount } = state
+        const { removalCount, markedFirstOffset } = state
         const isStopped = (): boolean => this.#log.isOffline || this.#log.isClosing
         const steps = this.#preparations(job).map(
           (step): Step =>
@@ -171,8 +171,9 @@ export class LogTruncator {
         runSteps(steps, (error) => {
           if (isStopped()) this.#end(() => done(false))
           else if (error !== null) this.#retryOrFail(error, retry, done)
-          // Retention has run meanwhile, and marked the first segment again.
-          else if (state.removalCount !== removalCount) retry()
+          // Retention has deleted segments or rolled the log meanwhile, and so marked the first segment.
+          else if (state.removalCount !== removalCount || state.markedFirstOffset !== markedFirstOffset)
+            retry()
           else this.#truncate(job, retry, done)
         })
       }),

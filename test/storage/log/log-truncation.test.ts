@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import type { LogConfig } from '../../../src/storage/log/log-config.ts'
 import { sizedBatch, testBatch } from '../support/batches.ts'
-import { retain } from '../support/cleaning.ts'
+import { retain, settle } from '../support/cleaning.ts'
 import { ManagedWorld } from '../support/managed-world.ts'
 import { corruptOffsets } from '../support/world.ts'
 
@@ -409,3 +409,24 @@ it('a truncation ignores an index entry that points past it', async () => {
   expect([world.log().logEndOffset, world.log().sizeBytes]).toEqual([4, 4 * batch.length])
   expect(world.read(world.log(), 3)).toHaveLength(batch.length)
 })
+
+it.each([0, 1, 2, 3, 4, 5])(
+  'a restart leaves no mark of its old first segment if retention rolls the log %d ms into it',
+  async (delayMs) => {
+    const world = await ManagedWorld.started()
+    const log = world.create()
+    world.append(testBatch({ producerId: 7n, producerEpoch: 0, baseSequence: 0 }))
+    settle(world, log)
+    log.deleteRecordsBefore(1)
+    world.settle()
+    await world.checkpoint()
+
+    log.truncateFullyAndStartAt(100, () => {}, [...log.state.producers.entries()])
+    for (let ms = 0; ms < delayMs; ms++) world.clock.advance(1)
+    retain(world, log, world.clock.nowMs, { isFollower: true, uploaded: null })
+    world.settle()
+    await world.stop()
+    await world.start()
+    expect({ start: world.log().logStartOffset, errors: world.errors }).toEqual({ start: 100, errors: [] })
+  },
+)
