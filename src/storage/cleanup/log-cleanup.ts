@@ -80,7 +80,9 @@ export class LogCleanup {
   }
 
   #onDiskError(error: DiskError): void {
-    if (!isTransient(error)) this.#owner.diskFailed(error)
+    // A close abandons a write of the purge mark, which then fails. That says nothing about the disk.
+    const isAbandoned = error.code === 'ENOENT' && this.#log.state.purgeFile.isAbandoned
+    if (!isTransient(error) && !isAbandoned) this.#owner.diskFailed(error)
   }
 
   /** See `PartitionLog.pauseCleanup`. */

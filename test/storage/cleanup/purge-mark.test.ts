@@ -90,3 +90,25 @@ it('restarts a move to another directory that has missed a purge, and moves with
   while (world.log().directoryPath === '/a') world.clock.advance(1)
   expect([keys(), world.log().purgeMark.offset]).toEqual([['other'], 2])
 })
+
+it('does not fail the directory if a graceful shutdown interrupts its write', async () => {
+  const { world, compact, deleteUser, keys } = await logWithUser()
+  await deleteUser()
+  const { later } = world
+  const heldWrite = Promise.withResolvers<() => void>()
+  world.later = (callback, operation) => {
+    if (!world.log().state.purgeFile.isWriting) return later(callback, operation)
+    world.later = later
+    heldWrite.resolve(callback)
+  }
+
+  const compacted = compact()
+  const resumeWrite = await heldWrite.promise
+  await world.manager.stop(5)
+  resumeWrite()
+  await compacted
+  expect(world.errors).toEqual([])
+
+  await world.start()
+  expect(keys()).toEqual(['user', 'other'])
+})
