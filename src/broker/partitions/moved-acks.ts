@@ -74,11 +74,13 @@ export class MovedAcks {
     void running.then(() => this.#running.delete(running))
   }
 
-  /** For a leader that stops without a successor. If it commits alone and only it can lead again, its own sync completes the writes. */
+  /** For a leader that stops without a successor. If it acknowledges alone and only it can lead again, its own sync completes the writes. */
   completeAlone(partition: Partition, after: PartitionImage): void {
     const { leader, isr } = partition.assigned
     const isAlone = [...isr, ...after.isr, ...after.eligibleLeaderReplicas].every((id) => id === leader)
-    const acks = isAlone && partition.acksAllError === 0 ? partition.takeMovableAcks() : []
+    if (!isAlone || partition.acksOneError !== 0) return
+
+    const acks = partition.takeMovableAcks({ includesAcksAll: partition.acksAllError === 0 })
     if (acks.length === 0) return
     partition.log.whenDurable((isDurable) => {
       for (const ack of acks) ack.settle(isDurable ? 0 : errorCode.NOT_LEADER_OR_FOLLOWER)

@@ -322,9 +322,10 @@ export class Partition implements LogListener {
   }
 
   /** Removes the acks that can be completed after this leader epoch. An ack for records of an earlier epoch is a retry's, which repeats nothing. */
-  takeMovableAcks(): PendingAck[] {
+  takeMovableAcks({ includesAcksAll = true } = {}): PendingAck[] {
     const epochStartOffset = this.#leader?.epochStartOffset ?? Number.POSITIVE_INFINITY
-    return this.#ackQueues.flatMap((acks) =>
+    const queues = this.#ackQueues.filter((acks) => includesAcksAll || acks !== this.#committedAcks)
+    return queues.flatMap((acks) =>
       acks.take(({ endOffset, outlivesEpoch }) => outlivesEpoch === true && endOffset > epochStartOffset),
     )
   }

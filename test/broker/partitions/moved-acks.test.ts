@@ -54,3 +54,32 @@ describe.each([1, -1])('with acks=%d', (acks) => {
     expect((await read()).sort()).toEqual(acknowledged.sort())
   })
 })
+
+it('stores no failed write with acks=1 when a leader stops whose only follower is down', async () => {
+  const { simulation, connect, run, read } = await forwardingCluster({
+    extraBrokers: 1,
+    replicas: [[4, 3]],
+    configs: { 'min.insync.replicas': '2' },
+  })
+  simulation.node(3).kill()
+  await simulation.pass(8_000)
+
+  const acknowledged: string[] = []
+  async function writeUntilError(writer: number): Promise<void> {
+    const connection = connect(4)
+    for (let count = 0; ; count++) {
+      const value = `${writer}-${count}`
+      const result = await connection.send(value, { version: 9, request: { acks: 1 } }).catch(() => 'closed')
+      if (typeof result !== 'number') return
+      acknowledged.push(value)
+    }
+  }
+
+  const writing = Promise.all([1, 2, 3, 4].map(writeUntilError))
+  await simulation.pass(15)
+  await run(simulation.node(4).stop())
+  await simulation.settled(writing)
+  await simulation.start()
+  await simulation.pass(5_000)
+  expect((await read()).sort()).toEqual(acknowledged.sort())
+})
