@@ -5,8 +5,8 @@
  */
 import type { Disk, DiskFile } from '../runtime/disk.ts'
 
-/** Both follow only corruption on this node's disk, and read whole segments on the event loop too: a repaired log is recovered again, and a transaction index is rebuilt. */
-const RECOVERS_FROM_CORRUPTION = /\breopenLog\b|\bTransactionIndex\.(markCorrupt|replace)\b/
+/** These follow only corruption on this node's disk: a repaired log is recovered again, a transaction index is rebuilt, or a log with records gets back its topic id. */
+const RECOVERS_FROM_CORRUPTION = /\breopenLog\b|\bTransactionIndex\.(markCorrupt|replace)\b|\bassignTopicId\b/
 
 function currentStack(): string {
   const { stackTraceLimit } = Error
