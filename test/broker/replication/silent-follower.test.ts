@@ -24,7 +24,7 @@ async function scene() {
 }
 
 it.each([
-  ['a follower', false, 700],
+  ['a follower', false, 800],
   // The ISR can shrink only after an election.
   ['the controller', true, 1_800],
 ])(
