@@ -106,10 +106,13 @@ describe.each(Object.keys(ARCHIVES))('the data of %s', (name) => {
     const { records, ...rest } = await read()
     expect({ ...rest, records: records.filter(({ key }) => key !== 'added') }).toEqual(contents)
     expect(records.filter(({ key }) => key === 'added')).toMatchObject(added)
-    for (const { partition } of PARTITIONS) {
-      const logs = simulation.nodes.map((node) => node.segmentBytes(TOPIC, partition).toString('base64'))
-      expect(new Set(logs).size, `the replicas of partition ${partition}`).toBe(1)
-    }
+    // A record is readable before the last replica has it.
+    await until('equal replicas', async () =>
+      PARTITIONS.every(({ partition }) => {
+        const logs = simulation.nodes.map((node) => node.segmentBytes(TOPIC, partition).toString('base64'))
+        return new Set(logs).size === 1
+      }),
+    )
     expect(simulation.transcript.lines.filter((line) => / error /.test(line))).toEqual([])
   })
 

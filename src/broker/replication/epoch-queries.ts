@@ -1,9 +1,7 @@
 /** Requests from a partition's new leader what has become of the previous epoch's records, for `moved-acks.ts`. */
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import { errorCode } from '../../protocol/errors.ts'
-import {
-  offsetForLeaderEpoch,
-} from '../../protocol/messages/offset-for-leader-epoch.ts'
+import { offsetForLeaderEpoch } from '../../protocol/messages/offset-for-leader-epoch.ts'
 import { PRIVATE_TAGS } from '../../protocol/private-tags.ts'
 import type { Value } from '../../protocol/schema/field.ts'
 import { readTaggedInt64 } from '../../protocol/tagged-int64.ts'

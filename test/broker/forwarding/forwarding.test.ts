@@ -353,16 +353,15 @@ describe('transactions', () => {
     await run(begin())
     simulation.links.cut('node-4', 'node-1')
     // In a tunnel, the client has no other gateway, so its write keeps waiting.
-    const waiting = connect(4, 'app;sluice.address=node-4:9092').send('aborted', {
-      ...batch,
-      baseSequence: 0,
-    })
+    const send = (value) =>
+      connect(4, 'app;sluice.address=node-4:9092').send(value, { ...batch, baseSequence: 0 })
+    const waiting = send('aborted')
     await simulation.pass(50)
     await run(end(false))
     await run(begin())
     simulation.links.heal()
     expect(await run(waiting)).toBe('INVALID_TXN_STATE')
-    await run(connect(4).send('next', { ...batch, baseSequence: 0 }))
+    await run(send('next'))
     await run(end(true))
     expect(await read()).toEqual(['next'])
   })

@@ -4,7 +4,7 @@ import { FORWARDED_READ_WAIT_MS } from '../../../src/broker/forwarding/leader-fe
 import { RemotePartition } from '../../../src/broker/forwarding/remote-partition.ts'
 import { OversizedBatches } from '../../../src/storage/log/read/oversized-batches.ts'
 import { BufferPool } from '../../../src/storage/segment/buffer-pool.ts'
-import { forwardingCluster, TOPIC } from './support.ts'
+import { forwardingCluster, TOPIC, TUNNEL_CLIENT_ID } from './support.ts'
 
 const SEGMENT = `/data/${TOPIC}-0/${'0'.repeat(20)}.log`
 const VALUE_BYTES = 10_000
@@ -23,7 +23,7 @@ async function coldCluster() {
   await until('node 1 is in the ISR', 20_000, () => partitions(TOPIC)[0].isr.includes(1))
   await simulation.pass(3_000)
 
-  const consumer = connect(1)
+  const consumer = connect(1, TUNNEL_CLIENT_ID)
   const poll = async (offset: number, request = {}) =>
     (await run(consumer.poll({ 0: offset }, { ...LIMITS, ...request })))[0]
   /** Gives up after ten fetches. */

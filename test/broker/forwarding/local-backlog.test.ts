@@ -6,14 +6,14 @@ import { LocalBacklog } from '../../../src/broker/forwarding/local-backlog.ts'
 import { RemotePartition } from '../../../src/broker/forwarding/remote-partition.ts'
 import { deleteRecords } from '../../../src/protocol/messages/delete-records.ts'
 import { BufferPool } from '../../../src/storage/segment/buffer-pool.ts'
-import { forwardingCluster, TOPIC } from './support.ts'
+import { forwardingCluster, TOPIC, TUNNEL_CLIENT_ID } from './support.ts'
 
 const VALUE_BYTES = 10_000
 /** Two records fit. */
 const LIMITS = { maxBytes: 25_000, maxWaitMs: 100 }
 
 /** Node 2 leads partition 1, which has the records `a` to `f`. The consumer's gateway is node 1. */
-async function backlogCluster(options = {}) {
+async function backlogCluster({ clientId = undefined, ...options } = {}) {
   const cluster = await forwardingCluster(options)
   const { connect, run, simulation } = cluster
   const write = (value: string) =>
@@ -26,7 +26,7 @@ async function backlogCluster(options = {}) {
   for (const value of 'abcdef') await write(value)
   await simulation.pass(1_000)
 
-  const consumer = connect(1)
+  const consumer = connect(1, clientId)
   return {
     ...cluster,
     poll: async (offset: number, request = {}) =>
@@ -76,7 +76,9 @@ it.each([
 })
 
 it('serves no record that was deleted while the gateway was cut off', async () => {
-  const { poll, connect, run, simulation, partitions, until } = await backlogCluster()
+  const { poll, connect, run, simulation, partitions, until } = await backlogCluster({
+    clientId: TUNNEL_CLIENT_ID,
+  })
   for (const other of ['node-2', 'node-3']) simulation.links.cut('node-1', other)
   await until('node 1 has left the ISR', 20_000, () => !partitions(TOPIC)[1].isr.includes(1))
   const topics = [{ name: TOPIC, partitions: [{ partitionIndex: 1, offset: 4n }] }]
@@ -129,7 +131,7 @@ it('frees the memory of the backlog', async () => {
   await simulation.start()
   await simulation.pass(3_000)
   using acquire = vi.spyOn(BufferPool.prototype, 'acquire')
-  expect(await run(connect(1).poll({ 1: 0 }, LIMITS))).toEqual({ 1: ['a', 'b'] })
+  expect(await run(connect(1, TUNNEL_CLIENT_ID).poll({ 1: 0 }, LIMITS))).toEqual({ 1: ['a', 'b'] })
   await simulation.pass(100)
   expect(acquire.mock.contexts.map(({ inUseCount }) => inUseCount)).toEqual([0])
 })

@@ -62,7 +62,8 @@ it('sends away a client that was idle while its gateway restarted, for as long a
     (await run(connect(1).poll({ 1: 0 }, { maxWaitMs: 100 })))[1],
   ]
   expect(await useFormer()).toEqual([NOT_LEADER, 'REBALANCE_IN_PROGRESS'])
-  await simulation.pass(METADATA_AGE_MS_MAX)
+  // The node's clock may be slow.
+  await simulation.pass(1.01 * METADATA_AGE_MS_MAX)
   expect(await useFormer()).toEqual([0, []])
 })
 

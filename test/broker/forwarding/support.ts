@@ -19,6 +19,8 @@ import { KafkajsApplication } from '../../../src/simulation/workload/kafkajs/app
 import { KafkajsConnection } from '../../../src/simulation/workload/kafkajs/connection.ts'
 import { sickCluster } from '../../simulation/support/sick-cluster.ts'
 
+/** A client in a tunnel to node 1, which stays its gateway through a restart. */
+export const TUNNEL_CLIENT_ID = 'app;sluice.address=node-1:9092'
 export const TOPIC = 'legacy'
 
 /** The tests' values are `<text>`, with optional padding. */

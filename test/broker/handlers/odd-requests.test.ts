@@ -3,6 +3,7 @@
  * error or go without a response, and the broker must still serve afterwards.
  */
 import { expect, it } from 'vitest'
+import { resumeGroup } from '../../../src/admin-tools/groups/pause.ts'
 import { handlers } from '../../../src/broker/handlers/index.ts'
 import { ClientError } from '../../../src/client/client-error.ts'
 import { BrokerConnection } from '../../../src/client/network/connection.ts'
@@ -128,6 +129,9 @@ async function servesGroups(simulation: Simulation): Promise<boolean> {
   )
   const timeouts = { sessionTimeoutMs: 10_000, rebalanceTimeoutMs: 10_000 }
   const member = new ManualMember(admin, { groupId: 'team', topics: ['fresh'], ...timeouts })
+  await simulation.settled(member.join())
+  // One of the requests may have been a valid pause.
+  await simulation.settled(resumeGroup(admin, { groupId: 'team' }))
   const share = await simulation.settled(member.join())
   const committing = member.commit(share.map((place) => ({ ...place, offset: 3 })))
   return share.length === 1 && (await simulation.settled(committing))

@@ -116,7 +116,10 @@ it('stops no kafkajs consumer for good while every broker refuses it', async () 
   const values: string[] = []
   consumer.on(consumer.events.CRASH, ({ payload }) => restarts.push(payload.restart))
   await consumer.subscribe({ topic: 'orders', fromBeginning: true })
+  const fetched = new Promise((resolve) => consumer.on(consumer.events.FETCH, resolve))
   await consumer.run({ eachMessage: async ({ message }) => void values.push(String(message.value)) })
+  // A leap of the clock would time out the login of the connection for fetches.
+  await fetched
 
   await cluster.partition([1], [2], [3])
   await cluster.advance('15s')

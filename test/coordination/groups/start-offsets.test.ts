@@ -6,10 +6,10 @@ import { applyRecord, applyTransactionEnd } from '../../../src/coordination/grou
 import { decideExpireOffsets } from '../../../src/coordination/groups/decide/expire-offsets.ts'
 import { fetchOffsets } from '../../../src/coordination/groups/describe/offset-fetch.ts'
 import {
+  allSubscribedTopics,
   offsetInPlaceOfEnd,
   positionRecord,
   positionsOf,
-  subscribedPartitions,
   withoutStart,
 } from '../../../src/coordination/groups/start-offsets.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
@@ -35,7 +35,10 @@ class Reader extends KafkajsGroup {
   }
 
   get missing(): number[] {
-    const subscribed = subscribedPartitions(this.state, 'g', this.context.topics)
+    const { topics } = this.context
+    const subscribed = allSubscribedTopics(this.state, 'g', topics).flatMap((topic) =>
+      Array.from({ length: topics.partitionCount(topic) }, (_, partition) => ({ topic, partition })),
+    )
     return withoutStart(this.state, 'g', subscribed, this.context).map(({ partition }) => partition)
   }
 

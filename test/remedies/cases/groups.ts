@@ -362,7 +362,7 @@ export const groupCases: Record<string, Case> = {
     on: ['simulated'],
     async cause(stage) {
       await stage.createTopic()
-      await stage.run(`sluice topic create dlq.${stage.group}`)
+      await stage.run(`sluice topic create dlq.${stage.group} --config retention.ms=-1`)
       await stage.write(1)
       const worker = stage.client().shareConsumer({ groupId: stage.group, topics: [stage.topic] })
       const [job] = await stage.settled(worker.poll())
