@@ -172,15 +172,15 @@ export class Diagnosis {
   }
 
   /**
-   * Drops a demotion once further broken links have shown that the other end was the cause. A hold would leave both ends without
-   * work. If that happened again soon, the roles could move in a circle, so the hold then applies.
+   * Drops a demotion that no link justifies any more, once the other end of one of its links is demoted. A hold would leave both
+   * ends without work. If that happened again soon, the roles could move in a circle, so the hold then applies.
    */
   #withoutRefuted(
     watched: WatchedBroker,
     impairments: readonly Impairment[],
     isCause: (brokerId: number) => boolean,
   ): readonly Impairment[] {
-    const kept = impairments.filter(({ peers }) => peers?.every(isCause) !== true)
+    const kept = impairments.filter(({ peers }) => peers?.some(isCause) !== true)
     // The next checks see the same impairment until the change has committed.
     const sinceMs = this.#nowMs - watched.refutedMs
     const isRepeated = sinceMs > healthLimits.settleMs && sinceMs < healthLimits.hold.relapseMs
