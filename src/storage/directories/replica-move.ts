@@ -3,8 +3,9 @@
  * ReplicaAlterLogDirsThread does.
  *
  * It copies batches into a future log while the current log keeps serving, and promotes the future log once
- * it has caught up. It follows truncations, and aborts if either log fails. The promotion takes one turn of
- * the event loop, so no append can fall in between.
+ * it has caught up. It follows truncations, and aborts if either log fails. The future log first gets the
+ * partition's directory name. The last comparison and the promotion then take one turn of the event loop, so no
+ * append can fall in between.
  */
 
 import type { Clock } from '../../runtime/clock.ts'

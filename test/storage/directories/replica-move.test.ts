@@ -52,6 +52,45 @@ describe('a move between log directories', () => {
     expect(world.read(world.log(), 0).subarray(0, bytes.length).equals(bytes)).toBe(true)
   })
 
+  it.each([
+    ['/a', 2],
+    ['/a', 3],
+    ['/b', 2],
+    ['/b', 3],
+  ])(
+    'from %s keeps a deletion up to %i that comes just before a kill in the promotion',
+    async (path, offset) => {
+      const world = await ManagedWorld.started({}, ['/a', '/b'])
+      const log = world.create()
+      for (let i = 0; i < 3; i++) log.append(sizedBatch(400), OPTIONS)
+      log.whenDurable(() => {})
+      world.settle()
+      log.setHighWatermark(3)
+      const copyTo = (target: string) => {
+        const { log: future } = world.manager.createFuture('t', 0, target)
+        future.append(world.read(world.log(), 0), { ...OPTIONS, origin: 'replica' })
+        future.whenDurable(() => {})
+        world.settle()
+        return future
+      }
+      if (path === '/b') {
+        copyTo('/b')
+        promoteFuture(world)
+        world.manager.directories[0].checkpoint()
+        world.settle()
+      }
+
+      const prepared: boolean[] = []
+      world.manager.preparePromotion(copyTo(path === '/a' ? '/b' : '/a'), (result) => prepared.push(result))
+      world.settle()
+      expect([prepared, world.log().deleteRecordsBefore(offset)]).toEqual([[true], true])
+      world.settle()
+      world.kill(() => 0)
+      await world.start()
+      expect([world.log().logStartOffset, world.log().logEndOffset]).toEqual([offset, 3])
+    },
+  )
+
   it('keeps the start offset of an empty log across a power loss', async () => {
     const world = await ManagedWorld.started({}, ['/a', '/b'])
     const { topicId } = world.create()
