@@ -12,7 +12,7 @@
  * Every offset record also has the topic's partition count from when the group began to read it. A partition beyond that count
  * has no records from before the group's time, so the group starts at its beginning.
  */
-import { ZERO_UUID } from '../../protocol/uuid.ts'
+
 import type { TopicPartition } from '../../common/partitions.ts'
 import {
   commitlessTag,
@@ -21,6 +21,7 @@ import {
   startOffsetTag,
   startPolicyTag,
 } from '../../protocol/extensions/groups/group-tags.ts'
+import { ZERO_UUID } from '../../protocol/uuid.ts'
 import { subscribedTopicsOfMember, usesConsumerProtocolType } from './classic-group.ts'
 import { assignedPartitions } from './consumer/classic-protocol.ts'
 import { subscribedTopicsOf } from './consumer/consumer-group.ts'
