@@ -39,8 +39,13 @@ test('every metric that an alert uses exists, and Prometheus evaluates the rules
     .poll(async () => (await rules()).filter(({ health }) => health !== 'ok'), { timeout: 10_000 })
     .toEqual([])
   const names = (await rules()).flatMap(({ query }) => query.match(/\b(kafka|sluice)_\w+/g))
-  // These series exist only for a corrupt range and a pause. `corrupt-only-replica.test.ts` and `group-holds.test.ts` scrape them.
-  const occasional = ['sluice_log_corrupt_range_info', 'sluice_group_paused_since_seconds']
+  // These series exist only for a corrupt range, a pause and a dead letter topic. `corrupt-only-replica.test.ts`,
+  // `group-holds.test.ts` and `dead-letters.test.ts` scrape them.
+  const occasional = [
+    'sluice_log_corrupt_range_info',
+    'sluice_group_paused_since_seconds',
+    'sluice_dead_letters_retention_used_ratio',
+  ]
   const permanent = names.filter((name) => !occasional.includes(name))
   expect(await scraped.queriesWithoutData(permanent)).toEqual([])
   expect((await rules()).filter(({ state }) => state === 'firing')).toEqual([])
