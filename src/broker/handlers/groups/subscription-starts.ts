@@ -1,16 +1,16 @@
 /** Stores a group's start offsets in all its subscribed topics before a member gets its assignment. `coordination/groups/start-offsets.ts` has the rules. */
 
-import { topicNameProblem } from '../../../coordination/metadata/topic-name.ts'
 import { listFirst } from '../../../common/list-first.ts'
 import { partitionName, type TopicPartition } from '../../../common/partitions.ts'
 import { pausedPartitions } from '../../../coordination/groups/holds/pause.ts'
 import {
+  allSubscribedTopics,
   firstOfNewTopics,
   NO_OFFSET,
-  allSubscribedTopics,
   withoutStart,
 } from '../../../coordination/groups/start-offsets.ts'
 import type { StartPolicy } from '../../../coordination/groups/state.ts'
+import { topicNameProblem } from '../../../coordination/metadata/topic-name.ts'
 import { BOUNDS_WAIT_MS_MAX, fetchBounds } from '../../coordinators/groups/partition-bounds.ts'
 import type { Permissions } from '../../security/authorizer.ts'
 import { type Call, continueAfter } from '../common/handler.ts'
